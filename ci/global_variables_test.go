@@ -61,7 +61,7 @@ func allowedVariables() map[string]string {
 		"checker/internal/tell.quoted":                       "a compiled pattern",
 		"scenarios/internal/delivery/handlertest.receipts":   "a compiled pattern",
 		"checker/internal/tell.namedOperation":               "a compiled pattern",
-		"checker/report.endsWithLookAt":                      "a compiled pattern",
+		"checker/internal/tell.laterAnswer":                  "a compiled pattern",
 		"scenarios/internal/store/run.eventTexts":            table,
 		"checker/internal/messagelog.changesNothing":         "a compiled pattern",
 		"scenarios/internal/delivery/playscenes.rowsOfReply": "a compiled pattern",

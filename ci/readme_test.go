@@ -245,7 +245,7 @@ func TestFailureOfStoreIsReal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := r.Explain(); !strings.Contains(readme, text+"\n") {
+	if text := r.Explain(); !strings.Contains(readme, text) {
 		t.Errorf("scenarios/manual/failures.md has another text than this one:\n%s", text)
 	}
 }

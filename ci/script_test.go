@@ -106,7 +106,7 @@ func TestFreshSeedFailsOnlyForUntrueVerdict(t *testing.T) {
 		"another sentence":      {7, 1, begin + "want LOST" + end, "tolerated"},
 		"on the fixed seed":     {1, 1, begin + "want LOST" + end, "fails"},
 		"an untrue verdict":     {7, 1, begin + untrueMark(t) + "a wrong program" + end, "fails"},
-		"a red scenarios.Test":  {7, 1, begin + "DOUBLED\n        look at it:  file:///report.html" + end, "fails"},
+		"a red scenarios.Test":  {7, 1, begin + "DOUBLED\n        report:      file:///report.html" + end, "fails"},
 		"a false property":      {7, 1, begin + "[rapid] failed after 3 tests" + end, "fails"},
 		"a panic":               {7, 1, begin + "want LOST\npanic: nil map" + end, "fails"},
 		"a data race":           {7, 1, begin + "\nWARNING: DATA RACE" + end, "fails"},

@@ -78,9 +78,13 @@ end 2
 	fmt.Print(report.Explain())
 	// Output:
 	// violated invariant NoEarlySteal: a claim is not taken over before its lease ends
-	//   consumer "orders", message "m-1"
-	//   The store granted begin #2 by w2 as attempt 2, but the earlier lease was still running. By the earlier answers, the record was PROCESSING, claimed by #1, attempts 1, lease until 30s.
 	//
-	//    #1  w1  begin lease=30s  claimed attempts=1 lease-until=30s updated-at=0s   at 0s
-	//    #2  w2  begin lease=30s  claimed attempts=2 lease-until=40s updated-at=10s  at 10s  <- the earlier lease was still running
+	//               worker 1                worker 2
+	//           0s  #1 Begin: granted for 30s
+	//    >     10s                          #2 Begin: granted for 30s  <- the earlier lease was
+	//                                         still running
+	//      (consumer "orders", message "m-1")
+	//
+	//    By the earlier answers, the record was PROCESSING, claimed by #1, attempts 1, lease until
+	//    30s.
 }

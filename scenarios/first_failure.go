@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
 // slowShrinking is how long a confirmed failure waits for its smaller plan. Most plans shrink sooner, and are easier to read then.
@@ -30,7 +31,7 @@ func (f *firstFailure) offer(r *checker.Report) {
 	}
 	f.dropUnshrunk()
 	f.shrunk.Do(func() {
-		f.show(r.Store + " has failed, and goes on to look for further bugs; go test -failfast ends it here.\n" + r.Explain())
+		f.show(r.Store + " has failed, and goes on to look for further bugs; go test -failfast ends it here.\n" + report.Findings(r))
 	})
 }
 

@@ -33,6 +33,7 @@ type chapter struct {
 	finding    checker.Finding
 	reasons    []checker.Reason
 	acceptedAs model.Risk
+	isOwn      bool // it shows the report's own result
 }
 
 // draw fills in the parts that come from the history and the reasons of a report. If that history cannot be read, the chapter says so.
@@ -79,15 +80,13 @@ func (c *chapter) drawEvidence(steps string, e *checker.Evidence) error {
 	return c.draw(&checker.Report{Verdict: checker.Violated, Reasons: e.Reasons, History: e.History})
 }
 
-// chaptersOfFindings begins with the report's own result, also if that is a pass.
+// chaptersOfFindings has the order and the numbers of the terminal. One chapter has the report's own result, also if that is a pass.
 func chaptersOfFindings(r *checker.Report) (chapters []*chapter, err error) {
-	findings := r.Findings
-	if len(findings) == 0 {
-		findings = []checker.Finding{{}}
-	}
+	findings := r.NumberedFindings()
+	last := findings[len(findings)-1].Number
 	for i, f := range findings {
-		c := &chapter{ID: fmt.Sprint("finding-", i+1), Label: fmt.Sprintf("Finding %d of %d", i+1, len(findings))}
-		if i == 0 {
+		c := &chapter{ID: fmt.Sprint("finding-", i+1), Label: fmt.Sprintf("Finding %d of %d", f.Number, last), isOwn: f.IsOwn}
+		if f.IsOwn {
 			err = c.draw(r)
 		} else {
 			err = c.drawEvidence(f.Steps, f.Evidence)
@@ -95,7 +94,7 @@ func chaptersOfFindings(r *checker.Report) (chapters []*chapter, err error) {
 		if err != nil {
 			return nil, err
 		}
-		c.describe(f)
+		c.describe(f.Finding)
 		chapters = append(chapters, c)
 	}
 	return chapters, nil
@@ -135,8 +134,14 @@ func chaptersOfRisks(r *checker.Report) (chapters []*chapter, err error) {
 
 // headlineOfFindings counts the confirmed findings, and names their harms.
 func headlineOfFindings(r *checker.Report) []part {
-	confirmed := slices.DeleteFunc(slices.Clone(r.Findings), func(f checker.Finding) bool { return f.Result == checker.RowPartial })
-	text := count(max(len(confirmed), 1), "finding", "findings")
+	confirmed, all := 0, 0
+	for _, f := range r.NumberedFindings() {
+		all = f.Number
+		if f.Result != checker.RowPartial {
+			confirmed = f.Number
+		}
+	}
+	text := count(confirmed, "finding", "findings")
 	var harms []string
 	for _, row := range r.Table {
 		if isRed(row) && !slices.Contains(harms, row.Result) {
@@ -146,7 +151,7 @@ func headlineOfFindings(r *checker.Report) []part {
 	if harms != nil {
 		text += ": " + visible(strings.Join(harms, ", "))
 	}
-	if open := len(r.Findings) - len(confirmed); open > 0 {
+	if open := all - confirmed; open > 0 {
 		text += fmt.Sprintf(". Not confirmed: %d more", open)
 	}
 	return []part{{Text: text + "."}}

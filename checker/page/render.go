@@ -74,12 +74,17 @@ func newView(r *checker.Report) (*view, error) {
 	if v.Violated && len(r.Table) > 0 {
 		v.Headline = headlineOfFindings(r)
 	} else {
-		v.Own, v.Chapters = v.Chapters[0], v.Chapters[1:]
+		own := slices.IndexFunc(v.Chapters, func(c *chapter) bool { return c.isOwn })
+		v.Own = v.Chapters[own]
+		v.Chapters = slices.Delete(v.Chapters, own, own+1)
 		v.Headline = v.Own.Headline
 		v.Why = slices.Concat(v.Own.Why, v.Own.Remedy)
 	}
+	if heading, rules := r.Recipe(); heading != "" {
+		v.Sections = []section{{Title: "A safe claim", Note: heading, Text: "- " + strings.Join(rules, "\n- ")}}
+	}
 	if r.AfterFindings != "" {
-		v.Sections = []section{{Title: "The rest of the run", Note: r.AfterFindings}}
+		v.Sections = append(v.Sections, section{Title: "The rest of the run", Note: r.AfterFindings})
 	}
 	if v.Violated {
 		v.Text = asText(r)
@@ -91,9 +96,6 @@ func newView(r *checker.Report) (*view, error) {
 
 func asText(r *checker.Report) string {
 	text := r.Explain()
-	if r.Reading != "" {
-		text += "\n" + r.Reading + "\n"
-	}
 	if r.RunAgain != "" {
 		text += "\nrun again: " + r.RunAgain + "\n"
 	}

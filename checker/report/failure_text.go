@@ -1,80 +1,275 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
-// Explain describes the result for the person who has to fix the store. For a violation it prints the invariant, the
-// message, a sentence, and the relevant operations with an arrow at the wrong one. Text from messages and stores is
-// escaped.
+// Explain describes the result for the person who has to fix the code. For a violation it prints the steps with a mark at the wrong
+// one, the line to look at, and a fix. Text from messages and stores is escaped.
+//
+// The first line is the report's own result. In a report with findings, these follow with their numbers, and then the table.
 func (r *Report) Explain() string {
-	if r.Table != nil && r.Verdict != Pass && r.OfHandler() {
-		return r.explainTable(r.explainVerdict())
+	var p printer
+	var findings []NumberedFinding
+	if r.Findings == nil {
+		p.result(r)
+	} else {
+		p.line(r.firstLine())
+		findings = r.NumberedFindings()
 	}
-	return r.explainFindings(r.explainVerdict())
+	for rest := findings; len(rest) > 0; {
+		group := withNumber(rest, rest[0].Number)
+		p.group(group)
+		rest = rest[len(group):]
+	}
+	p.recipe(r)
+	if r.Table != nil && r.Verdict != Pass {
+		p.line("\n" + strings.Join(r.shownTable(findings).Lines(), "\n"))
+	}
+	p.acceptLines(findings, r.OfHandler())
+	if r.AfterFindings != "" {
+		p.WriteByte('\n')
+		p.textWithCode("", r.AfterFindings)
+	}
+	if r.Verdict != Pass {
+		p.paragraph("", r.Reading)
+	}
+	return p.String()
 }
 
-func (r *Report) explainVerdict() string {
-	switch r.Verdict {
-	case Pass:
-		return "pass\n"
-	case Undecided:
-		return fmt.Sprintf("UNDECIDED (not a violation): %s\n", r.Limit)
-	case Inconclusive:
-		return fmt.Sprintf("INCONCLUSIVE (not a violation): %s\n", r.Limit)
+func (r *Report) firstLine() string {
+	switch {
+	case r.Verdict == Pass:
+		return "pass"
+	case r.Verdict == Undecided:
+		return "UNDECIDED (not a violation): " + r.Limit
+	case r.Verdict == Inconclusive:
+		return "INCONCLUSIVE (not a violation): " + r.Limit
+	case len(r.Reasons) == 0: // another program wrote the report
+		return string(r.Verdict)
 	}
-	if model.IsDeliveryLog(r.History) {
-		return r.explainDeliveries()
+	return r.Reasons[0].firstLine(r.History)
+}
+
+func withNumber(all []NumberedFinding, number int) []NumberedFinding {
+	return slices.DeleteFunc(slices.Clone(all), func(f NumberedFinding) bool { return f.Number != number })
+}
+
+// printer writes the failure of each kind of test.
+type printer struct{ strings.Builder }
+
+const indent = "   "
+
+// line writes a text that must stay in one piece.
+func (p *printer) line(text string) { p.WriteString(text + "\n") }
+
+func (p *printer) paragraph(label, text string) { p.WriteString(wording.Paragraph(label, text)) }
+
+// textWithCode wraps each line of a text, apart from code, which is indented further than a list.
+func (p *printer) textWithCode(label, text string) {
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "    ") {
+			p.code(line)
+		} else {
+			p.paragraph(label, line)
+		}
+		label = strings.Repeat(" ", len(label))
 	}
-	h, err := model.Parse(r.History)
-	var b strings.Builder
+}
+
+func (p *printer) code(line string) {
+	p.line(indent + "         " + strings.TrimSpace(wording.Printable(line)))
+}
+
+// result writes a report without findings, such as that of a single history.
+func (p *printer) result(r *Report) {
+	if r.Verdict != Violated || len(r.Reasons) == 0 {
+		p.line(r.firstLine())
+		return
+	}
 	for i := range r.Reasons {
+		reason := &r.Reasons[i]
 		if i > 0 {
-			b.WriteByte('\n')
+			p.WriteByte('\n')
 		}
-		r.Reasons[i].writeSentence(&b)
-		if err == nil {
-			r.Reasons[i].writeSteps(&b, h)
+		p.line(reason.firstLine(r.History))
+		if reason.Headline != "" {
+			p.paragraph(indent, reason.violatedInvariant())
+		}
+		p.steps(reason, r.History)
+		p.remedy(reason, Finding{})
+		if model.IsDeliveryLog(r.History) {
+			p.paragraph(indent, fmt.Sprintf("(violated invariant: %s)", reason.Invariant))
 		}
 	}
-	if err != nil { // another program wrote the report
-		fmt.Fprintf(&b, "\n   the history in the report cannot be read: %v\n", err)
+	for _, situation := range r.Also {
+		p.paragraph(indent+"It also fails: ", situation)
 	}
-	return b.String()
 }
 
-func (r *Reason) writeSentence(b *strings.Builder) {
-	if r.Headline != "" {
-		fmt.Fprintln(b, wording.Printable(r.Headline))
+// group writes the findings that have one fix, with the steps of the first one.
+func (p *printer) group(group []NumberedFinding) {
+	first := group[0]
+	p.WriteByte('\n')
+	p.paragraph(fmt.Sprintf("%d) ", first.Number), first.heading())
+	for _, other := range group[1:] {
+		p.paragraph(indent+"also ", other.Title())
 	}
-	fmt.Fprintf(b, "violated invariant %s: %s\n", r.Invariant, r.Statement)
-	if r.MessageID != "" || r.Consumer != "" {
-		fmt.Fprintf(b, "  consumer \"%s\", message \"%s\"\n", wording.Short(r.Consumer), wording.Short(r.MessageID))
+	if first.Evidence == nil {
+		sentences, _, _ := strings.Cut(first.Steps, "\n\n")
+		p.paragraph(indent, sentences)
+		p.remedy(&Reason{}, first.Finding)
+		return
 	}
-	fmt.Fprintf(b, "  %s\n", r.Sentence)
+	history := first.Evidence.History
+	for i := range first.Evidence.Reasons {
+		reason := &first.Evidence.Reasons[i]
+		finding := first.Finding
+		if i > 0 { // the same steps have harmed another message
+			p.WriteByte('\n')
+			finding = Finding{}
+		}
+		if model.IsDeliveryLog(history) {
+			p.paragraph(indent, reason.Sentence)
+		} else {
+			p.paragraph(indent, reason.violatedInvariant())
+		}
+		if first.Result != RowPartial {
+			p.steps(reason, history)
+		}
+		p.remedy(reason, finding)
+	}
 }
 
-// writeSteps writes the calls, their statements, and the line to look at.
-func (r *Reason) writeSteps(b *strings.Builder, h *model.History) {
-	table := tell.Operations{
-		Operations:     r.Operations,
-		WrongOperation: r.wrongOperation(),
-		Wrong:          r.Wrong,
-		ShownBy:        r.ShownBy,
-		Fields:         r.Fields,
-		Sentence:       r.Sentence,
-		Statements:     r.statementsForRows(),
+// heading names the invariant, unless the next line does.
+func (f NumberedFinding) heading() string {
+	reason := f.reason()
+	if f.Evidence == nil || !model.IsDeliveryLog(f.Evidence.History) {
+		return cmp.Or(f.Title(), reason.Headline, string(f.Invariant), string(reason.Invariant), "a limit of the store")
 	}
-	table.Write(b, h)
-	if table.Statements == nil {
-		r.writeStatements(b)
+	return fmt.Sprintf("%s [%s]", cmp.Or(f.Title(), reason.Wrong), reason.Invariant)
+}
+
+func (p *printer) steps(r *Reason, history string) {
+	picture, facts := r.draw(history)
+	p.WriteString("\n" + picture + "\n")
+	p.paragraph(indent, facts)
+}
+
+func (p *printer) remedy(r *Reason, f Finding) {
+	p.paragraph(indent, f.Needs)
+	if r.SourceIsGeneral {
+		p.paragraph(indent, "One line has decided the outcome, but the bug may lie elsewhere.")
+		p.quote("Start at ", r.Source, r.SourceCode)
+	} else {
+		p.quote("Look at ", r.Source, r.SourceCode)
 	}
-	if r.Source != "" {
-		fmt.Fprintf(b, "\n  Look at %s\n", wording.Printable(r.Source))
+	p.quote("   from ", r.Caller, r.CallerCode)
+
+	label := indent + "Fix: "
+	if r.Advice != "" {
+		p.paragraph(label, r.Advice)
+		label = indent + "Or:  "
+	}
+	ownLines := slices.DeleteFunc(slices.Clone(f.Lines), isOption)
+	if fix, leadsToLine := strings.CutSuffix(f.Fix, ":"); leadsToLine && len(ownLines) == 0 {
+		f.Fix = fix + "." // its line is below the table
+	}
+	p.textWithCode(label, f.Fix)
+	for _, line := range ownLines {
+		p.code(line)
+	}
+}
+
+// isOption tells an option of scenarios.Test from a field of the store.
+func isOption(line string) bool { return strings.HasPrefix(line, "scenarios.") }
+
+// quote never cuts the code, because the bug may be anywhere in it.
+func (p *printer) quote(label, source, code string) {
+	if source == "" {
+		return
+	}
+	place := wording.Printable(indent + label + source)
+	switch {
+	case code == "":
+		p.line(place)
+	case len(place+" | "+code) <= wording.Width:
+		p.paragraph(place+" | ", code)
+	default:
+		p.line(place)
+		p.paragraph(indent+"      | ", code)
+	}
+}
+
+func (p *printer) recipe(r *Report) {
+	heading, rules := r.Recipe()
+	if heading == "" {
+		return
+	}
+	p.WriteByte('\n')
+	p.paragraph("", heading)
+	for _, rule := range rules {
+		p.paragraph(indent+"- ", rule)
+	}
+}
+
+// shownTable refers to the findings by their numbers. The page says why each other row is partial.
+func (r *Report) shownTable(findings []NumberedFinding) Table {
+	t := slices.Clone(r.Table)
+	for i, row := range t {
+		numbers := numbersOf(findings, func(f Finding) bool { return f.isOfRow(row) })
+		switch {
+		case numbers != "":
+			t[i].Source = "see " + numbers
+		case row.Result == RowPartial && r.Verdict == Violated:
+			t[i].Why = "run again after the fixes"
+		}
+	}
+	return t
+}
+
+func numbersOf(findings []NumberedFinding, matches func(Finding) bool) string {
+	var numbers []string
+	for _, f := range findings {
+		if matches(f.Finding) {
+			numbers = wording.AppendNew(numbers, strconv.Itoa(f.Number))
+		}
+	}
+	return strings.Join(numbers, ", ")
+}
+
+// acceptLines writes the options that would accept findings, and names the findings that have no such line.
+func (p *printer) acceptLines(findings []NumberedFinding, isOfHandler bool) {
+	var options []string
+	for _, f := range findings {
+		for _, line := range f.Lines {
+			if isOption(line) {
+				options = wording.AppendNew(options, line)
+			}
+		}
+	}
+	if options != nil {
+		p.line("\nIf your design gives that up on purpose, add to scenarios.Test:")
+	}
+	for _, option := range options {
+		numbers := numbersOf(findings, func(f Finding) bool { return slices.Contains(f.Lines, option) })
+		p.line(fmt.Sprintf("    %s, // %s", wording.Printable(option), numbers))
+	}
+
+	needsFix := func(f Finding) bool { return f.When != "" && f.Result != RowPartial && f.Lines == nil }
+	if numbers := numbersOf(findings, needsFix); numbers != "" && options != nil {
+		p.paragraph("", "The test cannot accept "+numbers+". Only a fix helps there.")
+	}
+	isRepeat := func(f Finding) bool { return needsFix(f) && f.Result == string(model.Doubled) }
+	if isOfHandler && numbersOf(findings, isRepeat) != "" {
+		p.WriteByte('\n')
+		p.paragraph("", "If your effect may repeat anyway, state scenarios.AtLeastOnce(). That gives up each check for a second effect.")
 	}
 }

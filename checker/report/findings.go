@@ -2,8 +2,6 @@ package report
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/effectonce/effectonce/model"
 )
@@ -49,47 +47,3 @@ type AcceptedRisk struct {
 }
 
 func (a AcceptedRisk) String() string { return fmt.Sprintf("%s: %s (%q)", a.Risk, a.Seen, a.Reason) }
-
-// endsWithLookAt matches a text whose steps a blank line has ended already.
-var endsWithLookAt = regexp.MustCompile(`\n\n  Look at .*\n$`)
-
-// explainFindings appends the findings to the text of the report's own failure.
-func (r *Report) explainFindings(verdict string) string {
-	var b strings.Builder
-	b.WriteString(verdict)
-	for _, f := range r.Findings {
-		if f.Steps != "" {
-			b.WriteString("\n" + r.shownSteps(f))
-		}
-		hasAdvice := f.Needs != "" || (f.Fix != "" && !r.OfHandler())
-		if hasAdvice && (r.OfHandler() || !endsWithLookAt.MatchString(b.String())) {
-			b.WriteByte('\n')
-		}
-		if f.Needs != "" {
-			fmt.Fprintf(&b, "  %s\n", f.Needs)
-		}
-		if f.Fix != "" {
-			fmt.Fprintf(&b, "  Fix: %s\n", f.Fix)
-		}
-		for _, line := range f.Lines {
-			fmt.Fprintf(&b, "      %s\n", line)
-		}
-	}
-	if r.Table != nil && r.Verdict != Pass {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(r.Table.Lines(), "\n"))
-		b.WriteString(r.rowsWithoutWayOut())
-	}
-	if r.AfterFindings != "" {
-		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
-	}
-	return b.String()
-}
-
-// shownSteps cuts a further finding down to its sentences if the report has a table. The page has its calls.
-func (r *Report) shownSteps(f Finding) string {
-	sentences, _, hasCalls := strings.Cut(f.Steps, "\n\n")
-	if r.Table == nil || !hasCalls {
-		return f.Steps
-	}
-	return sentences + "\n"
-}

@@ -171,6 +171,11 @@ type Reason struct {
 	Source string `json:"source,omitempty"`
 	// SourceIsGeneral says that the outcome was decided at that line, and that the bug may lie elsewhere.
 	SourceIsGeneral bool `json:"source_is_general,omitempty"`
+	// Caller is the line of the user's code that has called Source. It is empty if there are several, or if it only plugs the code in.
+	Caller string `json:"caller,omitempty"`
+	// SourceCode and CallerCode are the texts of those two lines, with secrets masked. They may be empty.
+	SourceCode string `json:"source_code,omitempty"`
+	CallerCode string `json:"caller_code,omitempty"`
 
 	// Deprecated: Use WrongOperation.
 	Guilty int `json:"-"`

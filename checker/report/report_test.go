@@ -73,7 +73,7 @@ func TestReportWithUnreadableHistoryIsExplained(t *testing.T) {
 	r := checker.Report{Verdict: checker.Violated, History: "cut", Reasons: []checker.Reason{{
 		Invariant: model.DoneStaysDone, Statement: "s", Consumer: "c", MessageID: "m", Sentence: "so", WrongOperation: 9, Operations: []int{-1, 0, 9},
 	}}}
-	if got := r.Explain(); !strings.HasPrefix(got, "violated invariant DoneStaysDone: s\n  consumer \"c\", message \"m\"\n  so\n") || !strings.Contains(got, "cannot be read") {
+	if got := r.Explain(); !strings.HasPrefix(got, "violated invariant DoneStaysDone: s\n") || !strings.HasSuffix(got, "(consumer \"c\", message \"m\")\n\n   so\n") || !strings.Contains(got, "cannot be read") {
 		t.Errorf("%s", got)
 	}
 	r.History = (&model.History{Store: "s"}).Print()

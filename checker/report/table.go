@@ -62,7 +62,7 @@ func (r Row) Remark() string {
 		parts = append(parts, "or again "+r.Again)
 	}
 	if r.Places > 0 && r.Result != RowPartial {
-		parts = append(parts, "at "+wording.Counted(r.Places, "place"))
+		parts = append(parts, "tried at "+wording.Counted(r.Places, "step"))
 	}
 	if r.Repeats > 0 && r.Result == RowOnce && !r.mayRunAgain() { // the result has one count, above the table
 		parts = append(parts, "apart from repeats that no code can prevent")
@@ -137,12 +137,26 @@ func (t Table) Lines() (lines []string) {
 	}
 	lines = []string{fmt.Sprintf("%-*s   %s", whenWidth, "when", heading)}
 	for _, row := range t {
-		line := fmt.Sprintf("%-*s   %-*s   %s", whenWidth, row.When, resultWidth, row.Result, row.Remark())
+		start := fmt.Sprintf("%-*s   %-*s   ", whenWidth, row.When, resultWidth, row.Result)
 		if row.mayRunAgain() {
 			row.Places, row.Faults = 0, nil // the line has no room for them, and the page shows them
-			line = fmt.Sprintf("%-*s   %s, %s", whenWidth, row.When, row.Result, row.Remark())
+			start = fmt.Sprintf("%-*s   %s, ", whenWidth, row.When, row.Result)
 		}
-		lines = append(lines, wording.Printable(strings.TrimSpace(line)))
+		lines = append(lines, withRemark(wording.Printable(start), wording.Printable(row.Remark()))...)
+	}
+	return lines
+}
+
+// withRemark continues a long remark below its beginning.
+func withRemark(start, remark string) (lines []string) {
+	const tableWidth, leastWidth = wording.Width - 2, 30 // a pass indents its table
+	startWidth := utf8.RuneCountInString(start)
+	for _, line := range wording.Wrap(remark, max(leastWidth, tableWidth-startWidth)) {
+		lines = append(lines, start+line)
+		start = strings.Repeat(" ", startWidth)
+	}
+	if lines == nil {
+		return []string{strings.TrimSpace(start)}
 	}
 	return lines
 }
@@ -157,51 +171,4 @@ func (t Table) InDoubt() Table {
 		}
 	}
 	return t
-}
-
-// explainTable ends the text of a failure that has a table. Only the page has the steps of the further findings.
-func (r *Report) explainTable(verdict string) string {
-	var b strings.Builder
-	b.WriteString(verdict)
-	if len(r.Findings) > 0 && r.Findings[0].Needs != "" {
-		fmt.Fprintf(&b, "\n  %s\n  Fix: %s\n", r.Findings[0].Needs, r.Findings[0].Fix)
-	}
-	fmt.Fprintf(&b, "\n%s\n", strings.Join(r.Table.Lines(), "\n"))
-
-	var options []string
-	for _, f := range r.Findings {
-		for _, line := range f.Lines {
-			if !slices.Contains(options, line) {
-				options = append(options, line)
-			}
-		}
-	}
-	if options != nil {
-		fmt.Fprintf(&b, "\nIf your design gives that up on purpose, add to scenarios.Test:\n    %s,\n", strings.Join(options, ",\n    "))
-	}
-	b.WriteString(r.rowsWithoutWayOut())
-	if r.AfterFindings != "" {
-		fmt.Fprintf(&b, "\n%s\n", r.AfterFindings)
-	}
-	return b.String()
-}
-
-// rowsWithoutWayOut names the findings that no line accepts.
-func (r *Report) rowsWithoutWayOut() string {
-	var harms []string
-	hasRepeat := false
-	for _, f := range r.Findings {
-		if f.When != "" && f.Result != RowPartial && f.Lines == nil {
-			harms = wording.AppendNew(harms, f.Result+" when "+f.When)
-			hasRepeat = hasRepeat || f.Result == string(model.Doubled)
-		}
-	}
-	if harms == nil {
-		return ""
-	}
-	text := "\nNo line accepts these, so they need a fix:\n    " + strings.Join(harms, "\n    ") + "\n"
-	if hasRepeat && r.OfHandler() {
-		text += "If your effect may repeat anyway, state scenarios.AtLeastOnce(). That gives up each check for a second effect.\n"
-	}
-	return text
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -9,22 +10,22 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-// annotate prints a workflow command for each violated invariant, so that GitHub shows them on the run's page and in the pull
-// request. GitHub shows ten errors of a step, so all tests that violate an invariant at the same line share one.
+// annotate prints a workflow command for each finding, so that GitHub shows them on the run's page and in the pull
+// request. GitHub shows ten errors of a step, so all tests with the same invariant, line and fix share one.
 func (r *result) annotate(to io.Writer) {
-	type finding struct{ invariant, source string }
+	type finding struct{ invariant, source, fix string }
 	var order []finding
 	messages := map[finding]string{}
 	more := map[finding]int{}
 	for _, w := range r.violations() {
-		for _, reason := range w.report.Reasons {
-			id := finding{string(reason.Invariant), reason.Source}
+		for _, a := range annotationsOf(&w.report) {
+			id := finding{string(a.reason.Invariant), a.reason.Source, a.fix}
 			if _, known := messages[id]; known {
 				more[id]++
 				continue
 			}
 			order = append(order, id)
-			messages[id] = w.plainName() + ": " + sentence(&reason)
+			messages[id] = w.plainName() + ": " + a.text
 		}
 	}
 	for _, id := range order {
@@ -35,6 +36,31 @@ func (r *result) annotate(to io.Writer) {
 		title := workflowValue("effectonce: " + cut(visible(id.invariant), maxInlineChars))
 		fmt.Fprintf(to, "::error %stitle=%s::%s\n", workflowPlace(id.source), title, workflowMessage(text))
 	}
+}
+
+// annotation is a confirmed finding, as the terminal has numbered it.
+type annotation struct {
+	reason    checker.Reason
+	text, fix string
+}
+
+func annotationsOf(r *checker.Report) (all []annotation) {
+	previous := 0
+	for _, f := range r.NumberedFindings() {
+		if f.Number == previous || f.Evidence == nil || f.Result == checker.RowPartial {
+			continue
+		}
+		previous = f.Number
+		for _, reason := range f.Evidence.Reasons {
+			a := annotation{reason: reason, text: sentence(&reason)}
+			if f.Title() != "" {
+				a.fix = cmp.Or(reason.Advice, f.Fix)
+				a.text = fmt.Sprintf("%d) %s. %s", f.Number, f.Title(), a.text)
+			}
+			all = append(all, a)
+		}
+	}
+	return all
 }
 
 // annotateSkips prints a workflow command for each skipped test. It is an error if the rules forbid skips, and else a warning.

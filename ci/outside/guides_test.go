@@ -118,7 +118,7 @@ func TestWrapperPage(t *testing.T) {
 
 	s.write("wrapper_test.go", listing)
 	s.edit("wrapper_test.go", "rdb.Del(context.WithoutCancel(ctx), key)", "")
-	s.expect("go test -count=1 -failfast .", 1, "LOST: When the effect failed at first")
+	s.expect("go test -count=1 -failfast .", 1, "When the effect failed at first")
 }
 
 // One module has the three listings, because it takes long to link a test.

@@ -53,15 +53,16 @@ func TestReadmeHandlers(t *testing.T) {
 		s.edit(files[i], edit[2], edit[1])
 	}
 	out, err = s.run("go test -count=1 .")
-	if err == nil || strings.Count(out, ": LOST: When ") != len(edits) {
+	if err == nil || strings.Count(out, " 1) LOST when ") != len(edits) {
 		t.Errorf("after the edits %q, want a lost message in each test:\n%s", edits, out)
 	}
+	out = strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"[kept: another connection sent it, outside tx1]", "Fix: Send that statement through the transaction"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the failure of the handler lacks %q:\n%s", want, out)
 		}
 	}
-	if strings.Count(out, "Fix: ") != len(edits) {
+	if strings.Count(out, "Fix: ") < len(edits) {
 		t.Errorf("want a remedy in each failure:\n%s", out)
 	}
 }
@@ -129,7 +130,7 @@ func TestStoresAndPatterns(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go", "memory.go", "memory_test.go", "clock_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "responses.go", "responses_test.go", "locks.go", "lease_test.go", "charge_test.go",
-		"outbox.go", "outbox_test.go")
+		"outbox.go", "outbox_test.go", "do_once.go", "do_once_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_OUT=runs go test -count=1 -v .")
 	skipped := strings.Count(out, "the test was skipped, so it has checked nothing")
@@ -199,7 +200,7 @@ func TestPrintedCommandsReproduceFailure(t *testing.T) {
 	s.reproduces(first, more, "same seed:")
 	s.reproduces(first, more, "judge again:")
 	kept, err := filepath.Glob(filepath.Join(s.dir, "testdata", "effectonce", "TestDedup", "DoneStaysDone-*.txt"))
-	if err != nil || len(kept) != 1 || !strings.Contains(first, "kept:        testdata") {
+	if err != nil || len(kept) != 1 || !strings.Contains(first, "saved steps: testdata") {
 		t.Errorf("kept %q, %v:\n%s", kept, err, first)
 	}
 	s.expect(printed(first, "run again:")+" -skip TestDedup", 1, "no tests to run")

@@ -30,8 +30,8 @@ func TestFailingPlanIsKept(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for _, c := range []struct{ then, want string }{
-		{"go on", " (each run of the test now begins with this plan; "},
-		{"go on", " (an earlier run has kept this plan; "},
+		{"go on", "Each run now begins with them. "},
+		{"go on", "An earlier run has saved them. "},
 		{"end", ": pass, "},
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFailingPlanIsKept$", "-test.v", "-test.timeout=2m")

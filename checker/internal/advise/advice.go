@@ -19,6 +19,9 @@ type Advice struct {
 	Line          string // of the user's code that is at fault
 }
 
+// useSafeClaim ends each remedy that introduces a claim. The report then adds the whole recipe, once.
+const useSafeClaim = " For work outside your database, use a safe claim."
+
 // Shows returns advice that has only facts.
 func Shows(format string, args ...any) Advice { return Advice{Facts: fmt.Sprintf(format, args...)} }
 

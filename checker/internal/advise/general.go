@@ -44,21 +44,25 @@ func generalRemedy(l *model.DeliveryLog, violated model.InvariantID) string {
 	case l.OfRelay():
 		return "publish only committed rows, mark a row only after the broker has confirmed it, and try again after each error."
 	case violated == model.AtMostOneEffect:
-		return remedyOfRepeat(causes)
+		return remedyOfRepeat(l, causes)
 	case violated == model.NoLostEffect && l.OfLoop():
 		return "commit or acknowledge a message only after its effect, and try it again after each error."
 	case violated == model.NoLostEffect:
 		return remedyOfLoss(causes)
 	case causes.Include(model.CrashedWorker):
-		return "give each claim a lease, after which another worker takes the message over."
+		return "give each claim a lease, after which another worker takes the message over." + useSafeClaim
 	}
-	return "release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done."
+	return "release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done." + useSafeClaim
 }
 
-func remedyOfRepeat(causes messagelog.Causes) string {
+func remedyOfRepeat(l *model.DeliveryLog, causes messagelog.Causes) string {
 	switch {
+	case causes.Include(model.ExpiredLease) && l.Has(model.EffectApplied):
+		return "let each write after the claim check that the claim is still yours. Save the result also if the key is free."
 	case causes.Include(model.ExpiredLease):
 		return "let each write after the claim check that the claim is still yours."
+	case causes.Include(model.Race) && !l.Has(model.Statement):
+		return "check and claim the message in one atomic step, such as under one mutex."
 	case causes.Include(model.Race):
 		return "check and claim the message in one atomic step, such as an INSERT under a unique index or SET NX."
 	case causes.Include(model.StoreError):
@@ -82,9 +86,13 @@ func remedyOfLoss(causes messagelog.Causes) string {
 }
 
 // decidingLine returns the line of the step on which the verdict rests. For a repeat, that is the check before the last effect.
-// Otherwise it is the message's last step, after which the code acknowledged or refused it.
+// Otherwise it is the message's last step, after which the code acknowledged or refused it. It is never the effect's own call, so
+// code in memory has no such line.
 func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) string {
-	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool { return e.Source == "" || e.IsUnowned || e.ControlsTransaction() })
+	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool {
+		canDecide := e.IsRequest() || e.What == model.StatusWritten
+		return !canDecide || e.Source == "" || e.IsUnowned || e.ControlsTransaction()
+	})
 	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
 	wrong, _ := m.Repeats(l.Lease)
 	if violated != model.AtMostOneEffect || len(wrong) == 0 {

@@ -13,7 +13,8 @@ import (
 
 const (
 	RemedyHalf   = "Write all parts in one transaction, or let each part go on if it is already done."
-	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error."
+	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error." +
+		useSafeClaim
 )
 
 // OnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
@@ -110,7 +111,7 @@ func adviseOnRetry(by trace) Advice {
 		first, again := requests[i-1], requests[i]
 		if first.HasSameRequest(again) && first.IsChange() && again.FoundNothing() {
 			return Shows("%s was sent again after its reply was lost, so it met its own write.", first.QuotedRequest()).
-				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.").At(again)
+				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error." + useSafeClaim).At(again)
 		}
 	}
 	return Advice{}

@@ -24,11 +24,14 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	}
 	if violated == model.NoLostEffect && slices.ContainsFunc(tracesOf(m), trace.isAcknowledgedByRefusal) {
 		return Advice{Facts: "An unfinished request got the same answer as a finished one, so the client could not tell them apart.", Line: a.Line}.
-			So("Give these two different answers. Release the key if the endpoint fails, and give the claim a short lease.")
+			So("Give these two different answers. Release the key if the endpoint fails, and give the claim a short lease." + useSafeClaim)
 	}
 	if violated == model.EveryMessageEnds && slices.ContainsFunc(tracesOf(m), func(t trace) bool { return t.Acknowledged }) {
 		return Shows("The endpoint has succeeded, but no duplicate gets its response.").
 			So("Save each success with context.WithoutCancel, and give the claim a short lease in case that fails.")
+	}
+	if a.Remedy == remedyFailsOpen {
+		a.Remedy = "If the dedup check returns an error, answer 503, and do not call the endpoint."
 	}
 	a.Facts = tell.InWordsOfHTTP(a.Facts)
 	a.Remedy = tell.InWordsOfHTTP(a.Remedy)
@@ -73,7 +76,7 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 			At(messagelog.Last(a.Changes(0, messagelog.Never))), true
 	case isInMemory && m.Facts.Crashes() != nil:
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
-	case isPlainDuplicate && a.Worker != b.Worker:
+	case isPlainDuplicate && a.Worker != b.Worker && b.Events[0].Detail != model.InSameProcess:
 		return Shows("The duplicate came to another worker, which did not know the key.").
 			So("Remember each key in a store that all servers share. If your service never runs twice, add the option scenarios.OneInstance."), true
 	}
@@ -86,9 +89,11 @@ func remedyOfMiddleware(l *model.DeliveryLog, violated model.InvariantID) string
 	case violated == model.DoneStaysDone:
 		return "Save the status, the Content-Type and all bytes of the body in one write, under the whole key. Until then, answer 409 to a duplicate."
 	case violated == model.NoLostEffect:
-		return "In general, answer with a 2xx only if the endpoint has succeeded for this key. Answer 409 while it is at work, and 503 if the store fails."
+		return "In general, answer with a 2xx only if the endpoint has succeeded for this key. Answer 409 while it is at work, and 503 if the store fails." +
+			useSafeClaim
 	case violated == model.EveryMessageEnds:
-		return "In general, release the claim with defer and context.WithoutCancel if the endpoint fails, and give it a short lease in case that fails, too."
+		return "In general, release the claim with defer and context.WithoutCancel if the endpoint fails, and give it a short lease in case that fails, too." +
+			useSafeClaim
 	case violated != model.AtMostOneEffect, causes.Include(model.ExpiredLease), causes.Include(model.Race):
 		return "In general, " + tell.InWordsOfHTTP(generalRemedy(l, violated))
 	case causes.Include(model.StoreError):

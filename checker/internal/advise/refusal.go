@@ -16,7 +16,7 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 	if len(traces) == 0 {
 		return Advice{}
 	}
-	found := causeOfRefusal(traces)
+	found := causeOfRefusal(traces).withIdleTakeover(traces[len(traces)-1])
 	if m.OfLoop != nil || !l.Has(model.TimePasses) {
 		return found
 	}
@@ -36,6 +36,17 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 func OnRefusedDuplicate() Advice {
 	return Shows("An earlier delivery was acknowledged.").
 		So("Answer a finished duplicate with a 2xx. If your sender takes that other answer for a success, say so with scenarios.WebhookUntil.")
+}
+
+// withIdleTakeover names a write that should have taken the message over. Either its condition is wrong, or what the claim has stored.
+func (a Advice) withIdleTakeover(refused trace) Advice {
+	takeover := messagelog.Last(refused.Where(func(e *messagelog.Step) bool {
+		return e.IsNoOpWrite() && isOneOf(e.Verb(), "UPDATE", "DELETE")
+	}))
+	if takeover.Source == "" || takeover.Source == a.Line {
+		return a
+	}
+	return a.And(fmt.Sprintf("The later %s at %s changed no row.", takeover.Verb(), takeover.Source))
 }
 
 func causeOfRefusal(traces []trace) Advice {
@@ -64,7 +75,7 @@ func causeOfRefusal(traces []trace) Advice {
 		return Shows("The handler refuses the message without a request, so the cause is in its process.")
 	case isEndless:
 		return Shows("%s set a key without an expiry, which refuses each later delivery.", endless.QuotedRequest()).
-			So("Give the key its expiry in the command that sets it.").At(endless)
+			So("Give the key its expiry in the command that sets it." + useSafeClaim).At(endless)
 	}
 	return adviseOnBlockingWrite(traces[:len(traces)-1], last)
 }
@@ -88,7 +99,7 @@ func adviseOnBlockingWrite(earlier []trace, refused trace) Advice {
 		}
 		return Shows("%s outlived its delivery, and the later ones stop where they meet it.", write.QuotedRequest()).
 			So("If that is a claim, let a later delivery take it over after a deadline; scenarios.HandlerLease states a long one. " +
-				"If it is a part of the work, write all parts in one transaction.").
+				"If it is a part of the work, write all parts in one transaction." + useSafeClaim).
 			At(write)
 	}
 	return Advice{}

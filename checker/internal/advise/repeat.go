@@ -261,6 +261,7 @@ func (r repetition) adviseOnFailureAfterEffect() Advice {
 	failedAt := a.failedAt()
 	fault, _ := a.failure()
 	later := a.Changes(failedAt, messagelog.Never)
+	broken := a.StepHitBy(fault)
 	switch {
 	case failedAt == messagelog.Never, failedAt < r.first.At && fault.What != model.ContextEnded:
 		return Advice{}
@@ -269,6 +270,9 @@ func (r repetition) adviseOnFailureAfterEffect() Advice {
 	case !a.Acknowledged && len(r.message.Expected) > 1 && fault.What == model.EffectFails:
 		return Shows("The delivery failed between two effects, and the next one repeated the first.").
 			So("Keep a dedup record for each effect.")
+	case !r.first.Transaction && a.Acknowledged && broken.IsRequest() && !r.log.Has(model.OfMiddleware):
+		return Shows("A request after the effect failed, and the message was acknowledged all the same.").
+			So("If that request saves DONE, try it again, and return its error if it still fails.").At(broken)
 	case !r.first.Transaction:
 		return Advice{}
 	case !r.log.Has(model.TimePasses) || len(r.b.Changes(0, messagelog.Never)) > len(a.Changes(0, messagelog.Never)):
@@ -349,7 +353,7 @@ func (r repetition) adviseOnUndetectedDuplicate() Advice {
 // repeatedEffect returns the step that made the effect again, if the log shows which one that is.
 func (r repetition) repeatedEffect() messagelog.Step {
 	if !r.second.Transaction {
-		return callOf(r.log, r.second)
+		return messagelog.Step{} // the effect's own call is never the bug
 	}
 	mayBeRecord := func(e messagelog.Step) bool { return !onlyCounts(e) }
 	if len(r.twice) > 1 && slices.ContainsFunc(r.twice, mayBeRecord) {

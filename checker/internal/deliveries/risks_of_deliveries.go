@@ -195,9 +195,13 @@ func KnownRisk(l *model.DeliveryLog) (report.Finding, model.Risk) {
 		if isRepeatedRelease {
 			needs = "This needs a release that the driver sends again after a lost reply."
 		}
+		fix := "Let each write after the claim check that the claim is still yours."
+		if l.Has(model.EffectApplied) { // the effect has happened by then, so a dropped save would repeat it
+			fix += " Save the result also if the key is free."
+		}
 		return report.Finding{
 			Needs: needs,
-			Fix:   "Let each write after the claim check that the claim is still yours. If your workers always stop in time, accept the risk.",
+			Fix:   fix + " If your workers always stop in time, accept the risk.",
 			Lines: []string{wording.LineToAccept(model.LateWorker)},
 		}, model.LateWorker
 	}

@@ -2,7 +2,9 @@ package deliveries_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -178,13 +180,14 @@ var markedLogs = map[string]string{
 }
 
 func TestEvidenceIsMarked(t *testing.T) {
+	markedLine := regexp.MustCompile(`^ +> +\d+ ms  (?:a b\.go)?:(\d+)`)
 	for name, log := range markedLogs {
 		lines := strings.Split(strings.ReplaceAll(log, "\t", ""), "\n")
 		var want, got []string
 		first := ""
 		for i, line := range lines {
 			if line[0] == '>' || line[0] == '!' {
-				want = append(want, fmt.Sprintf("b.go:%d", i))
+				want = append(want, strconv.Itoa(i))
 			}
 			if line[0] == '!' {
 				first = fmt.Sprintf("shop/a b.go:%d", i)
@@ -195,8 +198,8 @@ func TestEvidenceIsMarked(t *testing.T) {
 			reason.Source, reason.SourceIsGeneral = "", false
 		}
 		for line := range strings.Lines(r.Explain()) {
-			if strings.HasPrefix(line, ">") {
-				got = append(got, strings.Fields(line)[4])
+			if marked := markedLine.FindStringSubmatch(line); marked != nil {
+				got = append(got, marked[1])
 			}
 		}
 		hasLine := strings.Contains(r.Explain(), "Look at "+first+"\n")

@@ -94,10 +94,10 @@ func TestJobIsNamedOnlyAfterItsOwnMessage(t *testing.T) {
 	}
 }
 
-func TestEachVerdictIsShownBeforeARepeat(t *testing.T) {
+func TestFurtherSituationsOfOldReportAreShown(t *testing.T) {
 	r := checker.JudgeDeliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged"}))
-	r.Also = []string{"lost when a", "lost when b", "lost when c", "lost when d", "doubled when e", "doubled when f", "never ends when g"}
-	const want = "such as:\n  DOUBLED when e\n  NEVER ENDS when g\n  LOST when a\n  LOST when b\n"
+	r.Also = []string{"lost when a", "doubled when b"}
+	const want = "It also fails: lost when a\n   It also fails: doubled when b\n"
 	if text := r.Explain(); !strings.HasSuffix(text, want) {
 		t.Errorf("want %q at the end of:\n%s", want, text)
 	}

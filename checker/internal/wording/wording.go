@@ -33,6 +33,21 @@ func Wrap(text string, width int) []string {
 	return lines
 }
 
+// Width is that of a failure's text. go test indents it by eight columns, which makes 100.
+const Width = 92
+
+// Paragraph wraps a text behind a label, such as "Fix: ". It returns whole lines, and nothing for an empty text.
+func Paragraph(label, text string) string {
+	const leastWidth = 30
+	indent := utf8.RuneCountInString(label)
+	var b strings.Builder
+	for _, line := range Wrap(Printable(text), max(leastWidth, Width-indent)) {
+		b.WriteString(label + line + "\n")
+		label = strings.Repeat(" ", indent)
+	}
+	return b.String()
+}
+
 // Quote keeps control characters and look-alike letters away from the terminal.
 func Quote(s string) string { return strconv.QuoteToASCII(s) }
 

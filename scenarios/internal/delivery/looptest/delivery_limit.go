@@ -21,7 +21,9 @@ type deliveryLimiter interface {
 // deliveryLimitScene is the scene in which a message fails until the broker gives it up. It has only one message, because each
 // ack timeout would cost the others a delivery, too.
 func deliveryLimitScene() playscenes.Scene {
-	return sceneOf("a message failed until its delivery limit", 1, "publish k1; delivery-fault k1 fault="+string(plan.FailsUntilLimit))
+	scene := sceneOf("a message failed until its delivery limit", 1, "publish k1; delivery-fault k1 fault="+string(plan.FailsUntilLimit))
+	scene.IsSlow = true
+	return scene
 }
 
 // minDeliveryLimitTimeout leaves a broker the time to show that it has dropped a message.

@@ -2,6 +2,7 @@ package playscenes
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -19,9 +20,17 @@ type confirmation struct {
 	otherPlan *Outcome // see otherPlanCounts
 }
 
+// suspicionOf completes "waiting until …".
+func suspicionOf(o *Outcome) string {
+	if !o.Violated() {
+		return "a violation is confirmed or refuted"
+	}
+	return fmt.Sprintf("it is sure whether a message is %s when %s", o.Report.Reasons[0].Wrong, o.Log.Scene)
+}
+
 // confirm runs a failed plan again until the evidence decides, and returns the outcome that counts.
 func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*Outcome, error) {
-	defer activity.Of(ctx).Wait("a violation is confirmed or refuted")()
+	defer activity.Of(ctx).Wait(suspicionOf(first))()
 	c := &confirmation{series: s, first: first, beside: beside}
 	asSeen := *first
 	counts, err := c.run(ctx)

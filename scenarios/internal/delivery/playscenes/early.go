@@ -21,7 +21,7 @@ func (s *Series) PlayEarly(ctx context.Context, scenes []Scene, found func(check
 	}
 	scenes = s.chosen(scenes)
 	for i, scene := range scenes {
-		activity.Of(ctx).Enter(fmt.Sprintf("playing the usual scenes, %d of %d", i+1, len(scenes)))
+		activity.Of(ctx).Enter(fmt.Sprintf("trying the usual faults, %d of %d", i+1, len(scenes)))
 		outcomes, err := s.Play(ctx, []Scene{scene})
 		if err != nil {
 			return nil, err

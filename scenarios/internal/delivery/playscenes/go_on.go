@@ -32,7 +32,7 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 	}
 	found(s.reportOfFindings(""))
 	if s.Config.Progress != nil {
-		s.Config.Progress(fmt.Sprintf("%s: the run goes on to fill its table; -failfast ends it here", s.Name))
+		s.Config.Progress(fmt.Sprintf("%s: found %s when %s; looking for further bugs", s.Name, f.Result, f.When))
 	}
 	s.isGoingOn = true
 	s.postponesWaits = true
@@ -40,6 +40,9 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 	ending := s.findFurther(ctx)
 	s.postponeFurtherViolations()
 	s.confirmPostponed(ctx)
+	if s.skippedScene != "" {
+		ending += " The run has not tried what happens after " + s.skippedScene + ", because that is slow. It will after the fixes."
+	}
 	return s.reportOfFindings(ending)
 }
 
@@ -62,9 +65,9 @@ func (s *Series) findFurther(ctx context.Context) (ending string) {
 		}
 		switch {
 		case limited.Err() != nil && !hasPlayedScenes:
-			return "The time ended before all scenes had run, so there may be further harm."
+			return "The time ended before each fault was tried, so there may be further bugs."
 		case limited.Err() != nil:
-			return "Each scene has run. A larger Budget tries more races and random plans."
+			return "Each fault was tried. A larger Budget tries more races."
 		case err != nil:
 			return "The run could not go on: " + err.Error()
 		case failure == nil:
@@ -145,6 +148,17 @@ func (s *Series) postponeFurtherViolations() {
 		s.tally.hidden[o.Scene.Title] = o.Report.Reasons[0].Wrong
 	}
 	s.furtherViolations = nil
+}
+
+// withoutSlowScenes spares a red run the scenes that would multiply its time.
+func (s *Series) withoutSlowScenes(batch []Scene) []Scene {
+	return slices.DeleteFunc(slices.Clone(batch), func(scene Scene) bool {
+		isSkipped := scene.IsSlow && s.isGoingOn
+		if isSkipped {
+			s.skippedScene = scene.Title
+		}
+		return isSkipped
+	})
 }
 
 // hasResult reports whether a run that goes on can skip a scene.

@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -48,6 +49,15 @@ type Outcome struct {
 	hasAskedForLines bool // see [callsite.Record]
 	began, ended     time.Time
 	hiddenVerdict    string // see [Series.hideIfKnown]
+	sent             callsite.Requests
+}
+
+// Quote adds the user's code to the reasons, now and whenever the outcome is judged again.
+func (o *Outcome) Quote(sent callsite.Requests) {
+	o.sent = sent
+	for i := range o.Report.Reasons {
+		sent.Quote(&o.Report.Reasons[i])
+	}
 }
 
 // IsProof reports whether the log shows a violation that no further waiting could undo. Any other violation is a timeout.

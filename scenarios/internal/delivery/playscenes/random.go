@@ -30,7 +30,7 @@ func (s *Series) playRandom(ctx context.Context) (*Outcome, error) {
 	if s.skippedRandom {
 		return nil, nil // one plan would take longer than all of them may
 	}
-	activity.Of(ctx).Enter("playing random plans")
+	activity.Of(ctx).Enter("trying random faults")
 	lanes, err := s.openLanes(ctx)
 	if err != nil {
 		return nil, err

@@ -91,18 +91,18 @@ func (l *laterRuns) report(found []finding, ending string) checker.Report {
 }
 
 func describeEnding(ctx context.Context, r *checker.Report, err error) string {
-	const nothing = "Apart from that, the run found nothing "
+	const nothing = "Apart from that, the run found nothing"
 	switch {
 	case ctx.Err() != nil:
-		return nothing + "before the test's deadline."
+		return nothing + " before the test's deadline."
 	case err != nil:
 		return "The run could not go on: " + err.Error()
 	case r.Verdict != checker.Pass:
 		return "The run could not go on: " + r.Limit
 	case r.Completeness == checker.Complete:
-		return nothing + "in all that a complete pass requires."
+		return nothing + "."
 	}
-	text := fmt.Sprintf("%sin %d plans. Its pass would be partial:", nothing, r.Counts.Plans)
+	text := nothing + ". Its pass would be partial:"
 	for _, s := range r.Shortfalls {
 		text += "\n  " + s.What
 	}

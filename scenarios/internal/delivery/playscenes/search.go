@@ -34,7 +34,7 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 	if !searches {
 		return nil, nil
 	}
-	activity.Of(ctx).Enter("searching schedules")
+	activity.Of(ctx).Enter("trying each order of requests")
 	var mu sync.Mutex
 	schedules, err := searcher.Search(ctx, func(o *Outcome) (err error) {
 		mu.Lock()

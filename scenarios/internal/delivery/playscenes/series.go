@@ -136,6 +136,7 @@ type Series struct {
 
 	tally          tally
 	isGoingOn      bool       // after the first finding
+	skippedScene   string     // the title of a slow scene that such a run has left out
 	postponesWaits bool       // see [Series.confirmPostponed]
 	afterScenes    func()     // starts the budget of such a run; nil: the run has no finding yet
 	hasSearched    bool       // so a run that goes on has only random plans left
@@ -306,7 +307,7 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 // no time, and find most mistakes. The others run side by side.
 func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed *Outcome, err error) {
 	for _, batch := range batches {
-		failed, err := s.playBatch(ctx, batch)
+		failed, err := s.playBatch(ctx, s.withoutSlowScenes(batch))
 		switch {
 		case err != nil:
 			return failed, err
@@ -322,7 +323,7 @@ func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed
 
 // playBatch plays scenes side by side, and then gives further runs to those that have proved nothing. It returns the first failure.
 func (s *Series) playBatch(ctx context.Context, batch []Scene) (*Outcome, error) {
-	activity.Of(ctx).EnterScenes(fmt.Sprintf("playing scenes, %d passed", len(s.report.HandWritten)), len(batch))
+	activity.Of(ctx).EnterScenes(fmt.Sprintf("trying faults, %d passed", len(s.report.HandWritten)), len(batch))
 	outcomes, err := s.play(ctx, batch)
 	if err != nil {
 		return nil, err

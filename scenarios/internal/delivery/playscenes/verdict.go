@@ -8,6 +8,7 @@ import "github.com/effectonce/effectonce/checker"
 func (o *Outcome) judge() {
 	o.Report = checker.JudgeDeliveries(o.Log)
 	o.Report.Plan = o.Scene.Plan.Print()
+	o.Quote(o.sent)
 	for i := range o.Report.Withdrawn {
 		o.Report.Withdrawn[i].Plan = o.Report.Plan
 	}

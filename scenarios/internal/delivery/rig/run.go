@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -239,6 +240,7 @@ func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, a
 	r.addRisks(l)
 	o := playscenes.Judge(scene, l, r.began, missed, actualTitle)
 	o.Misuse, o.Crash = r.Misuse, r.crash
+	o.Quote(maps.Clone(r.sent))
 	if reason := r.ruledOut.Load(); reason != nil {
 		o.RuledOut = *reason
 	}

@@ -35,13 +35,13 @@ func TestFailingPlanIsKept(t *testing.T) {
 				if !strings.HasPrefix(file, filepath.Join("testdata", "effectonce", "TestOfUser", c.file)) || !strings.HasPrefix(text, c.showed) {
 					t.Errorf("%s begins with %.80q", file, text)
 				}
-				if !strings.Contains(first, " kept:        "+file+" (each run of the test now begins with this plan; ") {
+				if !strings.Contains(first, " saved steps: "+file+"\n") || !strings.Contains(first, "Each run now begins with them") {
 					t.Errorf("the failure does not name %s:\n%s", file, first)
 				}
-				if second, _ := testOfUser(t, dir, "broken "+c.kind, only); !strings.Contains(second, " kept:        "+file+" (an earlier run has kept this plan; ") {
+				if second, _ := testOfUser(t, dir, "broken "+c.kind, only); !strings.Contains(second, " saved steps: "+file+"\n") || !strings.Contains(second, "An earlier run has saved them") {
 					t.Errorf("the second run does not fail at %s:\n%s", file, second)
 				}
-				if again, passed := testOfUser(t, dir, "broken "+c.kind, "EFFECTONCE_PLAN="+file); passed || !strings.Contains(again, " kept:        "+file) {
+				if again, passed := testOfUser(t, dir, "broken "+c.kind, "EFFECTONCE_PLAN="+file); passed || !strings.Contains(again, " saved steps: "+file) {
 					t.Errorf("EFFECTONCE_PLAN does not take the file:\n%s", again)
 				}
 			}
@@ -66,12 +66,12 @@ func TestKeepSettings(t *testing.T) {
 		files    int
 		printed  string
 	}{
-		{[]string{"CI=true"}, 0, "kept:        no, because this is CI; "},
-		{[]string{"CI=true", "EFFECTONCE_KEEP=1"}, 1, "kept:        testdata"},
-		{[]string{"CI=false"}, 1, "kept:        testdata"},
-		{[]string{"EFFECTONCE_KEEP=0"}, 0, "kept:        no, because EFFECTONCE_KEEP is 0"},
+		{[]string{"CI=true"}, 0, "saved steps: no, because this is CI; "},
+		{[]string{"CI=true", "EFFECTONCE_KEEP=1"}, 1, "saved steps: testdata"},
+		{[]string{"CI=false"}, 1, "saved steps: testdata"},
+		{[]string{"EFFECTONCE_KEEP=0"}, 0, "saved steps: no, because EFFECTONCE_KEEP is 0"},
 		{[]string{"EFFECTONCE_KEEP=no"}, 0, `EFFECTONCE_KEEP is "no"; it must be 0 or 1`},
-		{[]string{"EFFECTONCE_PLAN=" + twice + "end 3"}, 1, "kept:        testdata"}, // pasted from the log of a CI run
+		{[]string{"EFFECTONCE_PLAN=" + twice + "end 3"}, 1, "saved steps: testdata"}, // pasted from the log of a CI run
 	} {
 		t.Run(strings.Join(c.settings, " "), func(t *testing.T) {
 			t.Parallel()
@@ -87,7 +87,7 @@ func TestKeepSettings(t *testing.T) {
 func TestKeptPlansAreReadInCI(t *testing.T) {
 	dir := t.TempDir()
 	file := write(t, dir, "found.txt", "# found by hand\r\n# on Windows\r\n"+twice+"end 3\r\n")
-	if out, _ := testOfUser(t, dir, "broken store", "CI=true"); !strings.Contains(out, " kept:        "+file+" (an earlier run") {
+	if out, _ := testOfUser(t, dir, "broken store", "CI=true"); !strings.Contains(out, " saved steps: "+file+"\n") || !strings.Contains(out, "An earlier run") {
 		t.Errorf("the run does not begin with %s:\n%s", file, out)
 	}
 }
@@ -149,7 +149,7 @@ func TestFolderThatCannotBeWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, _ := testOfUser(t, dir, "broken store")
-	if !strings.Contains(out, "violated invariant DoneStaysDone") || !strings.Contains(out, "kept:        no, because the file cannot be written: mkdir testdata") {
+	if !strings.Contains(out, "violated invariant DoneStaysDone") || !strings.Contains(out, "saved steps: no, because the file cannot be written: mkdir testdata") {
 		t.Error(out)
 	}
 	if out, passed := testOfUser(t, dir, "right store"); !passed {

@@ -11,27 +11,12 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
-// Failure is the text of a failed test: which invariant was violated, by which operations, and how to see it again. kept is what
-// [Keep] returned.
+// Failure is the text of a failed test: its findings, and how to see them again. kept is what [Keep] returned.
 func Failure(r *checker.Report, c *config.Config, kept string) string {
 	var b strings.Builder
-	b.WriteString(r.Explain())
+	b.WriteString(Findings(r))
 	b.WriteString(stepsInDoubt(r))
-	if r.OfHandler() {
-		fmt.Fprintf(&b, "\n%s %s, seed %d", r.Scenario, r.Store, r.Seed)
-	} else {
-		if r.AfterFindings == "" { // otherwise that sentence begins the footer
-			b.WriteByte('\n')
-		}
-		fmt.Fprintf(&b, "store %s, tier %s, seed %d, %d plans before it", r.Store, r.Scenario, r.Seed, max(0, r.Counts.Plans-1))
-	}
-	if r.Replay != "" {
-		fmt.Fprintf(&b, "; the plan failed %s times when run again", r.Replay)
-	}
-	b.WriteByte('\n')
-	if r.Reading != "" {
-		b.WriteString(r.Reading + "\n")
-	}
+	b.WriteString("\n" + countOfFindings(r) + "\n")
 	for _, choice := range note.Texts(r, note.Choice) {
 		b.WriteString(choice + "\n")
 	}
@@ -42,7 +27,7 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		b.WriteString("The violation is real, but this plan does not reproduce it: a pass of the plan says nothing about a fix.\n")
 	}
 	if path := fileOf(r, pageFile); path != "" {
-		fmt.Fprintf(&b, "look at it:  %s\n", fileURL(path))
+		fmt.Fprintf(&b, "report:      %s\n", fileURL(path))
 	}
 	if path := fileOf(r, outputFile); path != "" {
 		fmt.Fprintf(&b, "its output:  %s\n", path)
@@ -51,10 +36,40 @@ func Failure(r *checker.Report, c *config.Config, kept string) string {
 		fmt.Fprintf(&b, "run again:   %s\n", command)
 	}
 	b.WriteString(noteOwnFlags() + kept)
-	if len(r.Files) > 0 {
-		fmt.Fprintf(&b, "files:       %s\n", filepath.Dir(r.Files[0]))
-	}
 	return b.String()
+}
+
+// Findings is [checker.Report.Explain] without a first line that one of the numbered findings would repeat.
+func Findings(r *checker.Report) string {
+	text := r.Explain()
+	if r.Verdict == checker.Violated && r.Findings != nil {
+		_, text, _ = strings.Cut(text, "\n")
+	}
+	return text
+}
+
+// countOfFindings also says which finding the command "run again" repeats.
+func countOfFindings(r *checker.Report) string {
+	if r.Verdict != checker.Violated {
+		return fmt.Sprintf("%s: %s, seed %d", r.Store, r.Verdict, r.Seed)
+	}
+	confirmed, own := 0, 0
+	for _, f := range r.NumberedFindings() {
+		if f.Result != checker.RowPartial {
+			confirmed = f.Number
+		}
+		if f.IsOwn {
+			own = f.Number
+		}
+	}
+	text := fmt.Sprintf("%s: %s, seed %d", r.Store, counted(confirmed, "finding"), r.Seed)
+	if confirmed > 1 {
+		text += fmt.Sprintf("; the command below repeats finding %d", own)
+	}
+	if r.Replay != "" {
+		text += fmt.Sprintf("; it failed again %s times", r.Replay)
+	}
+	return text
 }
 
 // stepsInDoubt draws the first withdrawn violation that has left a doubt. The page has all of them.

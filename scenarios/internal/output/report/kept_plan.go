@@ -11,15 +11,16 @@ import (
 // Keep writes a failing plan to the testdata of the package under test. It returns the line of the failure that names the file,
 // or says why there is none. A test never fails because its plan cannot be kept.
 func Keep(r *checker.Report, c *config.Config) string {
+	const indent, ifMistake = "             ", "If the test was wrong, delete the file."
 	switch {
 	case r.Kept != "":
-		return keptLine(r.Kept + " (an earlier run has kept this plan; if the mistake was in the test, delete the file)")
+		return keptLine(r.Kept + "\n" + indent + "An earlier run has saved them. " + ifMistake)
 	case r.Verdict != checker.Violated || r.Plan == "":
 		return ""
 	case len(r.Findings) > 0 && r.Findings[0].Lines != nil && !offersCell(r):
 		return keptLine("no, because this is a known limit that the test may accept")
 	case neverFailedAgain(r):
-		return keptLine("no, because the plan did not fail again")
+		return keptLine("no, because they did not fail again")
 	case c.NotKept != "":
 		return keptLine("no, because " + c.NotKept)
 	}
@@ -29,10 +30,10 @@ func Keep(r *checker.Report, c *config.Config) string {
 		return keptLine("no, because the file cannot be written: " + err.Error())
 	}
 	r.Kept = path
-	return keptLine(path + " (each run of the test now begins with this plan; if the mistake was in the test, delete the file)")
+	return keptLine(path + "\n" + indent + "Each run now begins with them. " + ifMistake)
 }
 
 // offersCell reports whether the failure's line is a cell. Most bugs have one, too, so their plans are worth keeping.
 func offersCell(r *checker.Report) bool { return r.OfHandler() && r.Findings[0].Needs == "" }
 
-func keptLine(text string) string { return "kept:        " + text + "\n" }
+func keptLine(text string) string { return "saved steps: " + text + "\n" }

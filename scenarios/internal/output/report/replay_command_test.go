@@ -46,13 +46,13 @@ func TestFailureEndsWithPageAndOneCommand(t *testing.T) {
 	folder := "/tmp/a run/"
 	r := &checker.Report{Plan: "effectonce plan 1; worker w1 zone=0; end 0", Files: []string{folder + commandsFile, folder + historyFile, folder + pageFile}}
 	text := Failure(r, &config.Config{Test: "TestX"}, keptLine("testdata/x.txt"))
-	_, end, _ := strings.Cut(text, "look at it:")
+	_, end, _ := strings.Cut(text, "report:")
 	var labels []string
-	for line := range strings.Lines("look at it:" + end) {
+	for line := range strings.Lines("report:" + end) {
 		label, _, _ := strings.Cut(line, ":")
 		labels = append(labels, label)
 	}
-	if !slices.Equal(labels, []string{"look at it", "run again", "kept", "files"}) || !strings.HasPrefix(strings.TrimSpace(end), "file:///tmp/a%20run/report.html\n") {
+	if !slices.Equal(labels, []string{"report", "run again", "saved steps"}) || !strings.HasPrefix(strings.TrimSpace(end), "file:///tmp/a%20run/report.html\n") {
 		t.Errorf("%q in:\n%s", labels, text)
 	}
 }

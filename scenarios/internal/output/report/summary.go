@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Summary is the text of a passed test, for a reviewer. The page has the bounds of the search, the measurements and all gaps.
@@ -16,19 +18,43 @@ func Summary(r *checker.Report) string {
 	if r.OfHandler() {
 		summarize = summaryOfHandler
 	}
-	lines := summarize(r)
-	for i, line := range lines {
-		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
+	var lines []string
+	for i, line := range summarize(r) {
+		line = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
+		if i > 0 && r.OfHandler() {                // scripts read the first line, and a store's lines are short
+			lines = append(lines, wrapped(line)...)
+		} else {
+			lines = append(lines, line)
+		}
 	}
 	return strings.Join(lines, "\n  ") + "\n"
 }
 
+// wrapped breaks a line at its spaces, so that it fits 100 columns after the indentation of go test and of the summary.
+func wrapped(line string) (lines []string) {
+	const width, hanging = 90, "    "
+	for utf8.RuneCountInString(line) > width {
+		fits := string([]rune(line)[:width+1])
+		space := strings.LastIndex(fits, " ")
+		if space < len(hanging) {
+			break // a link
+		}
+		lines = append(lines, line[:space])
+		line = hanging + line[space+1:]
+	}
+	return append(lines, line)
+}
+
 func summaryOfHandler(r *checker.Report) []string {
-	amounts := counted(r.Counts.Plans, "plan") + ", " + counted(r.Counts.Faults, "fault")
+	noun := "message"
+	if r.Scenario == string(plan.Relay) {
+		noun = "event"
+	}
+	amounts := counted(r.Counts.Keys, noun) + ", " + counted(r.Counts.Faults, "fault")
 	return slices.Concat(
-		[]string{fmt.Sprintf("%s, %s%s; seed %d", verdict(r), amounts, replays(r), r.Seed)},
+		[]string{fmt.Sprintf("%s; %s, seed %d%s", verdict(r), amounts, r.Seed, replays(r))},
 		whyPartial(r),
-		r.EffectCount(),
+		sentences([]string{r.Outcome()}),
 		r.Table.Lines(),
 		caveats(r),
 		labelled("not tried: ", note.Texts(r, note.Untested)),

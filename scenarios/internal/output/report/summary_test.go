@@ -31,8 +31,8 @@ func passOfInbox() checker.Report {
 }
 
 func TestSummaryOfCompletePass(t *testing.T) {
-	const want = `shop: pass, complete, 79 plans, 267 faults; seed 7
-  412 messages were delivered 1,020 times: each message had its effect exactly once
+	const want = `shop: pass, complete; 412 messages, 267 faults, seed 7
+  Each message had its effect exactly once.
   when                      the effect happens
   the message comes again   once
   the store fails           once   lost replies
@@ -63,7 +63,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "report.html has 30 more", "EFFECTONCE_OUT"}
+		wanted := []string{"shop: pass, partial; ", "partial: a doubt", "report.html has 30 more", "EFFECTONCE_OUT"}
 		for _, a := range r.Accepted {
 			wanted = append(wanted, a.String())
 		}

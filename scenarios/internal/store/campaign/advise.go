@@ -21,7 +21,7 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 		return
 	}
 	if found.part.In != nil && isSteady && g.needsPart(ctx, b, f, found.part) {
-		found.Needs = "The smallest plan that the run found for this has " + found.part.Name + "."
+		found.Needs = "These steps need " + found.part.Name + "."
 	}
 	found.Fix = cmp.Or(fixAfterFallback(f), g.fixOfCall(f), g.fixOfInvariant(f))
 }

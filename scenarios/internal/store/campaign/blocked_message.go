@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -87,32 +88,57 @@ func (g *Campaign) observeBlocking(ctx context.Context, total *Totals, _ time.Ti
 		}
 		if slices.ContainsFunc(played.Result.History.Operations, func(o model.Operation) bool { return isRefusal(&o) }) {
 			total.blockedAfter = append(total.blockedAfter, unfinished.Causes)
+			g.explainBlocking(total, played, unfinished.Causes)
 		}
 	}
 	return b.Close(ctx)
 }
 
+// explainBlocking gives a further red row its steps. The plan has passed only because the run assumes the risk.
+func (g *Campaign) explainBlocking(total *Totals, played *diagnose.Played, causes []model.Cause) {
+	row := checker.Row{When: rows.When(causes...), Result: string(g.harmOfBlocking())}
+	isKnown := func(f checker.Finding) bool { return f.When == row.When }
+	if g.blocked == nil || rowOf(g.blocked, g.blocked.Judgement.Reason).When == row.When || slices.ContainsFunc(g.alsoBlocked, isKnown) {
+		return
+	}
+	h := played.Result.History
+	h.Contract = g.blocked.Result.History.Contract
+	if !g.markBlocked(played, h.Operations[0].Key) || !played.Violated() {
+		return
+	}
+	r := g.reportFailure(total, played)
+	r.Reasons[0].Headline = headline(row)
+	r.Plan = "" // only a plan with a crash fails when it runs again
+	found := g.blockedFinding(played)
+	found.When, found.Result = row.When, row.Result
+	g.alsoBlocked = append(g.alsoBlocked, findings.WithSteps(found, &r))
+}
+
 // findBlockedMessage lets the campaign assume the risk if a redelivery after a crash is refused.
-func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time.Time) error {
+func (g *Campaign) findBlockedMessage(ctx context.Context, total *Totals, _ time.Time) (err error) {
 	b := g.newSandbox()
 	b.ReusesSessions = false // no later run confirms this finding
+	defer func() { err = errors.Join(err, b.Close(ctx)) }()
 	played, err := g.play(ctx, b, handwritten.RedeliveryAfterCrash(g.Planner.Profile), playOptions{})
-	err = errors.Join(err, b.Close(ctx))
 	if err != nil || !played.Blocked {
 		return err // a wrong answer is left to the later plans, which report it
 	}
 	if g.Config.FailFast {
 		return failedPlan{played}
 	}
+	played = g.traced(ctx, b, played)
+	first := finding{Finding: g.blockedFinding(played), report: g.reportFailure(total, played), failure: played}
+	const isSteady = false // each answer was right, so no control could find a culprit
+	g.addStatements(ctx, b, played, &first.report, isSteady)
+	g.blockedReasons = first.report.Reasons
 	if g.Found != nil {
-		first := finding{Finding: g.blockedFinding(played), report: g.reportFailure(total, played), failure: played}
 		g.Found(findings.Report([]finding{first}, ""))
 	}
 	g.blocked = played
 	g.Target = g.Target.Accepting(assumedRisk(model.CrashBlocksMessage))
 	g.Planner.Profile.Contract.Accepted = g.Target.Contract.Accepted
 	g.named = nil // the hand-written plans depend on the accepted risks
-	g.say("the run goes on after this finding: " + played.Judgement.Reason.Sentence)
+	g.announce(first)
 	return nil
 }
 
@@ -121,9 +147,9 @@ func assumedRisk(risk model.Risk) model.Acceptance {
 }
 
 func (g *Campaign) blockedFinding(f *diagnose.Failure) checker.Finding {
-	fix := "Give claims a lease, or record the message together with its effect."
+	fix := "Record the message together with its effect, or use a safe claim, which has a lease."
 	if !g.Planner.Profile.BlocksForEver() {
-		fix = "Give a claim a shorter time than a DONE record, a little more than the longest work."
+		fix = "Give a claim a shorter time than a DONE record, a little more than the longest work: use a safe claim."
 	}
 	return checker.Finding{
 		Invariant: f.Judgement.Reason.Invariant,
@@ -142,6 +168,8 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 	row := rowOf(g.blocked, g.blocked.Judgement.Reason)
 	found.When, found.Result = row.When, row.Result
 	blocked := g.reportFailure(t, g.blocked)
+	blocked.Reasons = g.blockedReasons
+	row.Source = g.blockedReasons[0].Source
 	if r.Verdict == checker.Violated {
 		found = findings.WithSteps(found, &blocked)
 		if r.Findings == nil {
@@ -155,7 +183,7 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		}
 		r = blocked
 	}
-	r.Findings = append(r.Findings, found)
+	r.Findings = slices.Concat(r.Findings, []checker.Finding{found}, g.alsoBlocked)
 	r.Table = r.Table.Add(row)
 	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
 	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)

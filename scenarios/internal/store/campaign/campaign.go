@@ -29,6 +29,8 @@ type Campaign struct {
 	reusesSessions  bool              // see confirmOnFreshSessions
 	outside         outside           // known once a plan has failed
 	blocked         *diagnose.Failure // nil: the campaign has not assumed that a crash blocks a message
+	blockedReasons  []checker.Reason  // of that failure, with their statements
+	alsoBlocked     []checker.Finding // one for each further row of that failure
 	named           []string          // see handwrittenNames
 	budgetEnds      time.Time         // after a finding, only the phases that the table needs go on then; zero: all do
 	earlierFindings int               // of the test's earlier campaigns

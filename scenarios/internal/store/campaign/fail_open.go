@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
@@ -37,8 +38,29 @@ func (g *Campaign) offerFailingOpen(ctx context.Context, f *diagnose.Failure, fo
 		Invariant: reason.Invariant,
 		Needs:     "This needs a call whose request fails.",
 		Fix:       fixOfSwallowedError + " If your store fails open on purpose, accept that:",
-		Lines:     []string{`scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "why that is so")`},
+		Lines:     []string{lineOfFailingOpen},
 	}
+}
+
+const lineOfFailingOpen = `scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "why that is so")`
+
+// withFallbacks gives each further red row of a fallback its steps. The later runs have only assumed the cell, and seen those rows.
+func withFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitness) []checker.Finding {
+	offer := slices.IndexFunc(found, func(f checker.Finding) bool { return slices.Contains(f.Lines, lineOfFailingOpen) })
+	for _, cause := range causesOfFallback() {
+		witness, isSeen := seen[cause]
+		if !isSeen || offer < 0 {
+			continue
+		}
+		further := found[offer]
+		further.When, further.Result = rows.When(cause), string(witness.harm)
+		further.Steps, further.Evidence, further.Plan = witness.steps, witness.evidence, ""
+		hasRow := func(f checker.Finding) bool { return f.When == further.When && f.Result == further.Result }
+		if !slices.ContainsFunc(found, hasRow) {
+			found = append(found, further)
+		}
+	}
+	return found
 }
 
 // excusesFallback is for a campaign that accepts the cell. A plan that needs luck has no control run, so the rest of the test decides.

@@ -107,6 +107,7 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	found, ending := findings.GoOn(ctx, l, first)
 	l.found = found
 	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
+	r.Findings = withFallbacks(r.Findings, l.fallbacks)
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	r.Assess()
 	return r
@@ -132,8 +133,9 @@ type laterRuns struct {
 	timeLeft time.Duration
 	assumed  []string // the lines of findings, under which the runs have gone on
 
-	table checker.Table // of the latest run
-	found []finding
+	table     checker.Table                   // of the latest run
+	fallbacks map[model.Cause]fallbackWitness // of that run
+	found     []finding
 }
 
 func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding) (next finding, ending string) {
@@ -152,15 +154,16 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 	t, err := again.Run(limited)
 	cancel()
 	l.timeLeft -= time.Since(started)
+	l.fallbacks = t.fallbacks
 	l.table = again.table(t).Add(slices.DeleteFunc(l.table, func(row checker.Row) bool { return !row.HasHarm() })...)
 	liftsNoBudget := g.Config.Complete || latest.leavesRowOut
 	switch {
 	case t.failure == nil && ctx.Err() != nil:
-		return next, again.apartFromThat("before the test's deadline.")
+		return next, again.apartFromThat(" before the test's deadline.")
 	case t.failure == nil && t.missed.byTest && liftsNoBudget:
-		return next, again.apartFromThat("within one more budget." + undecidedRisks(again.report(t).Scope))
+		return next, again.apartFromThat(" before its time was over." + undecidedRisks(again.report(t).Scope))
 	case t.failure == nil && t.missed.byTest:
-		return next, again.apartFromThat("before its time was over. scenarios.Complete() lifts the budget." + undecidedRisks(again.report(t).Scope))
+		return next, again.apartFromThat(" before its time was over. With scenarios.Complete(), it takes the time that it needs." + undecidedRisks(again.report(t).Scope))
 	case t.failure == nil && err == nil:
 		return next, again.apartFromThat(again.workDone(t))
 	case err == nil:
@@ -232,10 +235,10 @@ func (f finding) offers(risk model.Risk) bool {
 
 func (g *Campaign) announce(f finding) {
 	what := f.report.Limit
-	if len(f.report.Reasons) > 0 {
-		what = string(f.Invariant) + ": " + f.report.Reasons[0].Sentence
+	if row := f.row(); row.When != "" {
+		what = row.Result + " when " + row.When
 	}
-	g.say("the run goes on after this finding: " + what)
+	g.say("found " + what + "; looking for further bugs")
 }
 
 // say shows a line while the test runs.
@@ -255,14 +258,11 @@ func (g *Campaign) with(t target.Target) *Campaign {
 	return newCampaign(g.facts, t, &settings)
 }
 
-func (g *Campaign) apartFromThat(work string) string {
-	text := "Apart from that, the run found nothing " + work
-	var names []string
-	for _, part := range g.Target.LeftOut {
-		names = append(names, part.Name)
-	}
-	if names != nil {
-		text += " The run left out each failure that follows " + strings.Join(names, ", or ") + "."
+// apartFromThat takes the rest of its first sentence.
+func (g *Campaign) apartFromThat(ending string) string {
+	text := "Apart from that, the run found nothing" + ending
+	if g.Target.LeftOut != nil {
+		text += " These bugs can hide others, so run the test again after the fixes."
 	}
 	return text
 }
@@ -271,11 +271,11 @@ func (g *Campaign) workDone(t *Totals) string {
 	r := g.report(t)
 	switch {
 	case g.Target.LeftOut != nil:
-		return fmt.Sprintf("in %d plans.", r.Counts.Plans) + undecidedRisks(r.Scope)
+		return "." + undecidedRisks(r.Scope)
 	case len(r.Shortfalls) == 0:
-		return "in all that a complete pass requires."
+		return "."
 	}
-	text := fmt.Sprintf("in %d plans. Its pass would be partial:", r.Counts.Plans)
+	text := ". Its pass would be partial:"
 	for i, s := range r.Shortfalls {
 		if i == 0 || s.Tier == "" { // a shortfall with a tier only needs more time
 			text += "\n  " + s.What

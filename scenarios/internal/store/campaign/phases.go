@@ -134,7 +134,7 @@ func (g *Campaign) runRound(ctx context.Context, round []phase, total *Totals) e
 		if total.failure != nil && !replacesLuck {
 			continue
 		}
-		total.showPhase(fmt.Sprintf("; now: %s, phases left: %d", p.name, len(round)-i-1))
+		total.showPhase(fmt.Sprintf("; step %d of %d: %s", i+1, len(round), p.name))
 		started := time.Now()
 		until := started.Add(g.timing().limitOf(p.name, spent))
 		if !p.isNeededForTable() && !g.budgetEnds.IsZero() && until.After(g.budgetEnds) {

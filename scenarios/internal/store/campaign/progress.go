@@ -37,7 +37,7 @@ func (g *Campaign) progressLine(t *Totals, duration time.Duration) string {
 	defer t.mu.Unlock()
 	elapsed := time.Since(g.runStarted).Round(time.Second)
 	c, violations := t.soFar.Counts, g.earlierFindings+t.progress.violations
-	counts := fmt.Sprintf("%d plans, %d faults, %d takeovers, %d violations", c.Plans, c.Faults, c.Takeovers, violations)
+	counts := fmt.Sprintf("%d calls, %d faults, %d violations", c.Operations, c.Faults, violations)
 	if duration > 0 {
 		return fmt.Sprintf("%v of %v: %s%s", elapsed, duration, counts, t.progress.phase)
 	}

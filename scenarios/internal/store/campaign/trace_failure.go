@@ -45,13 +45,18 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 		reason := &r.Reasons[i]
 		shown := slices.DeleteFunc(slices.Clone(all), func(s run.Statement) bool { return !slices.Contains(reason.Operations, s.Operation) })
 		culprit := diagnose.FindCulprit(f.Result.History, reason, shown, passesWithout)
-		for _, s := range shown {
+		var sent callsite.Requests
+		for at, s := range shown {
+			if culprit.Operation == 0 || s.Operation == culprit.Operation {
+				sent.Add(at, s.Sent)
+			}
 			s.Text = secrets.Hide(s.Text)
 			isOfWrongCall := s.Operation == cmp.Or(culprit.Operation, reason.WrongOperation)
 			s.IsEvidence = isOfWrongCall && s.What == model.Statement && !s.IsControl
 			reason.Statements = append(reason.Statements, s.Statement)
 		}
 		blame(reason, culprit)
+		sent.Quote(reason)
 	}
 	r.FillDeprecated()
 }

@@ -48,16 +48,36 @@ func FindCulprit(h *model.History, r *checker.Reason, shown []run.Statement, pas
 			q.earlier = append(q.earlier, o)
 		}
 	}
-	rules := []func() (Culprit, bool){q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.onlyMethod}
+	rules := []func() (Culprit, bool){q.blockingClaim, q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.onlyMethod}
 	for _, rule := range rules {
 		if culprit, decides := rule(); decides {
-			return culprit
+			return q.orBrokenRequest(culprit)
 		}
 	}
-	return Culprit{}
+	return q.orBrokenRequest(Culprit{})
+}
+
+// orBrokenRequest is for a culprit without a line. The plan is small, so the violation needs the fault that has hit a request.
+func (q *inquiry) orBrokenRequest(c Culprit) Culprit {
+	broken := q.statements.where(func(s run.Statement) bool { return s.IsBroken })
+	if c.Source != "" || len(broken) != 1 {
+		return c
+	}
+	c.Operation, c.Source = broken[0].Operation, broken[0].Source
+	return c
 }
 
 func (q *inquiry) call(id int) *model.Operation { return &q.history.Operations[id-1] }
+
+// blockingClaim blames the claim that has kept a message from all other workers. The refusal itself was right.
+func (q *inquiry) blockingClaim() (Culprit, bool) {
+	at := slices.IndexFunc(q.earlier, (*model.Operation).Granted)
+	if !q.wrong.Blocked || at < 0 {
+		return Culprit{}, false
+	}
+	claim := q.earlier[at]
+	return Culprit{Operation: claim.ID, Source: q.lineOfChange(q.statements.of(claim.ID))}, true
+}
 
 // race is a call with a rival's write between two of its statements.
 type race struct{ overtaken, rival int }
@@ -290,6 +310,9 @@ func (q *inquiry) onlyMethod() (Culprit, bool) {
 		all = append(all, q.statements.of(o.ID)...)
 	}
 	writes := q.writesOfRecord(all)
+	if q.wrong.Granted() {
+		writes = writes.where(mayHaveChanged) // a store without a claim may still clean up
+	}
 	if !q.wrong.Answer.Yes && q.wrong.Kind != model.Deliver {
 		// The code may have refused after a read. A write has decided that only if it can take a claim over.
 		isTakeover := func(s run.Statement) bool { return q.reason.Invariant == model.TakeoverAfterExpiry && canReplace(s) }

@@ -25,9 +25,9 @@ type Statement struct {
 	IsWrite        bool // it may change data
 	IsBroken       bool // a fault has hit it
 	FoundNothing   bool // or has changed nothing
+	Sent           callsite.Sent
 
-	sent callsite.Sent
-	sql  string
+	sql string
 }
 
 // loggedStatement is an event at a request of a call.
@@ -94,11 +94,11 @@ func (s *Statement) describe(o *model.Operation, detail string, stop *instance.S
 	s.IsControl = r.Role == proxy.Begin || r.Role == proxy.Commit || r.Role == proxy.Rollback
 	s.IsBroken = stop.Reply.Broken != "" || stop.Reply.Lost
 	s.FoundNothing = request.FoundNothing(s.Reply) || request.ChangedNoRow(s.Request, s.Reply)
-	s.sent = stop.Sent()
+	s.Sent = stop.Sent()
 	if s.IsRedis {
 		s.IsWrite = r.Role == proxy.Statement
 		// One script may serve all calls, and then only the call tells its requests apart.
-		s.sent.Text = MethodOf(o.Kind) + " " + strings.ReplaceAll(r.Text, o.Key.ID, "")
+		s.Sent.Text = MethodOf(o.Kind) + " " + strings.ReplaceAll(r.Text, o.Key.ID, "")
 		return
 	}
 	s.sql = r.Text
@@ -139,10 +139,10 @@ func (l *Log) sortedStatements(ofOtherRun ...Statement) (statements []Statement)
 	var sent callsite.Requests
 	for i, s := range l.statements {
 		requests.Events = append(requests.Events, s.event)
-		sent.Add(i, s.sent)
+		sent.Add(i, s.Sent)
 	}
 	for i, s := range ofOtherRun {
-		sent.Add(len(l.statements)+i, s.sent)
+		sent.Add(len(l.statements)+i, s.Sent)
 	}
 	lines := sent.Lines()
 	for i, e := range checker.TellDeliveries(&requests) {

@@ -1,0 +1,104 @@
+package report_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/model"
+)
+
+const (
+	race, crash, fault, shutdown = "two workers race", "a worker crashes", "the store fails", "the service shuts down"
+
+	lostMessage = "effectonce deliveries 1\n" // the steps do not matter here
+)
+
+func lostWhen(when, source, advice string) report.Finding {
+	reason := report.Reason{Invariant: model.NoLostEffect, Wrong: "LOST", Sentence: "When " + when + ".", Source: source, Advice: advice}
+	return report.Finding{
+		When: when, Result: "LOST", Invariant: model.NoLostEffect,
+		Evidence: &report.Evidence{Reasons: []report.Reason{reason}, History: lostMessage},
+	}
+}
+
+// reportOf takes the first finding for the report's own.
+func reportOf(findings ...report.Finding) *report.Report {
+	r := &report.Report{Verdict: report.Violated, Scenario: "handler", Findings: findings}
+	r.Reasons, r.History = findings[0].Evidence.Reasons, lostMessage
+	r.Findings[0].Evidence = nil
+	for _, when := range []string{race, shutdown, crash, fault} {
+		at := slices.IndexFunc(findings, func(f report.Finding) bool { return f.When == when })
+		if at >= 0 {
+			r.Table = append(r.Table, report.Row{When: when, Result: findings[at].Result})
+		}
+	}
+	return r
+}
+
+func TestFindingsAreNumberedByFix(t *testing.T) {
+	unconfirmed := lostWhen(race, "a.go:1", "Claim.")
+	unconfirmed.Result = report.RowPartial
+	for name, c := range map[string]struct {
+		findings []report.Finding
+		want     []string
+	}{
+		"in the table's order": {
+			[]report.Finding{lostWhen(fault, "a.go:1", "Return."), lostWhen(race, "a.go:2", "Claim.")},
+			[]string{"1 " + race, "2 " + fault},
+		},
+		"two bugs in one line": {
+			[]report.Finding{lostWhen(crash, "a.go:1", "Claim."), lostWhen(fault, "a.go:1", "Return.")},
+			[]string{"1 " + crash, "2 " + fault},
+		},
+		"one fix shows the steps that run again": {
+			[]report.Finding{lostWhen(fault, "a.go:1", "Claim."), lostWhen(crash, "a.go:2", "Claim.")},
+			[]string{"1 " + fault, "1 " + crash},
+		},
+		"general advice joins only its own line": {
+			[]report.Finding{lostWhen(race, "a.go:1", "In general, x."), lostWhen(crash, "a.go:1", "Claim."), lostWhen(fault, "a.go:2", "In general, y.")},
+			[]string{"1 " + crash, "1 " + race, "2 " + fault},
+		},
+		"unconfirmed comes last and alone": {
+			[]report.Finding{lostWhen(fault, "a.go:1", "Claim."), unconfirmed},
+			[]string{"1 " + fault, "2 " + race},
+		},
+	} {
+		r := reportOf(c.findings...)
+		stored := slices.Clone(r.Findings)
+		var got []string
+		for _, f := range r.NumberedFindings() {
+			got = append(got, fmt.Sprint(f.Number, " ", f.When))
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		if !slices.EqualFunc(stored, r.Findings, func(a, b report.Finding) bool { return a.When == b.When && a.Evidence == b.Evidence }) {
+			t.Errorf("%s: the report has changed", name)
+		}
+	}
+}
+
+func TestFailureHasEachFixAndOneRecipe(t *testing.T) {
+	crashed := lostWhen(crash, "a.go:1", strings.Repeat("Mark later. ", 20)+"Use a safe claim.")
+	crashed.Lines = []string{"scenarios.Accept(x)"}
+	crashed.Evidence.Reasons[0].SourceCode = strings.Repeat("a && ", 40) + "guilty"
+	text := reportOf(lostWhen(fault, "a.go:2", "Fail, and use a safe claim."), crashed).Explain()
+	for _, want := range []string{
+		"\n1) LOST when a worker crashes [NoLostEffect]\n", "\n2) LOST when the store fails [NoLostEffect]\n", "guilty\n", "Fix: Fail",
+		"LOST   see 2\n", "scenarios.Accept(x), // 1\n", "cannot accept 2", "A safe claim follows",
+	} {
+		if strings.Count(text, want) != 1 {
+			t.Errorf("want %q once in:\n%s", want, text)
+		}
+	}
+	for line := range strings.SplitSeq(text, "\n") {
+		const indentOfGoTest = 8
+		if indentOfGoTest+utf8.RuneCountInString(line) > 100 {
+			t.Errorf("this line is too wide: %s", line)
+		}
+	}
+}
