@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -189,6 +190,9 @@ func (d *databases) drop(ctx context.Context, name string) error {
 	return failed("remove the test's keys", errors.Join(db.unregister(), db.drop(ctx)))
 }
 
+// noBackoff lets go-redis retry at once. A fault lasts for a number of requests and not for a time, so a pause only slows the test.
+const noBackoff = -1
+
 // optionsOf returns a worker's options for one namespace, dialled at addr.
 func (d *databases) optionsOf(name, addr string) *redis.Options {
 	o, _ := redis.ParseURL(d.url) // newDatabases has read it
@@ -196,5 +200,7 @@ func (d *databases) optionsOf(name, addr string) *redis.Options {
 		o.DB = db.Client.Options().DB
 	}
 	o.Addr = addr
+	o.MinRetryBackoff = cmp.Or(o.MinRetryBackoff, noBackoff)
+	o.MaxRetryBackoff = cmp.Or(o.MaxRetryBackoff, noBackoff)
 	return o
 }
