@@ -60,7 +60,7 @@ func TestFirstFailureComesAtOnce(t *testing.T) {
 		work    scenarios.Option
 		failure string
 	}{
-		"blocked":  {markOnly, scenarios.Only(scenarios.Chaos), "<- no worker has the message"},
+		"blocked":  {markOnly, scenarios.Only(scenarios.Chaos), "never had its effect"},
 		"violated": {foldsKeys, scenarios.Only(scenarios.Handwritten), "violated invariant KeysIndependent"},
 		"handler":  {handlerWithLock, testharness.OnlyScenes("failed after its lease"), "DOUBLED"},
 	} {
@@ -90,12 +90,12 @@ func TestFirstFailureComesAtOnce(t *testing.T) {
 			}
 
 			onTerminal, _ := run()
-			before, _, goesOn := strings.Cut(onTerminal, "the run goes on")
+			before, _, goesOn := strings.Cut(onTerminal, "; looking for further bugs")
 			if !goesOn || !strings.Contains(before, c.failure) {
 				t.Errorf("the terminal lacks %q before the run goes on:\n%s", c.failure, onTerminal)
 			}
 			_, output := run("-test.failfast")
-			if strings.Contains(output, "the run goes on") || !strings.Contains(output, "because of -failfast") {
+			if strings.Contains(output, "; looking for further bugs") || !strings.Contains(output, "because of -failfast") {
 				t.Errorf("-failfast has not ended the test:\n%s", output)
 			}
 		})

@@ -17,7 +17,7 @@ func mustFind(t *testing.T, violation string, h scenarios.Harness, options ...sc
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := r.Explain(); strings.Contains(found, violation) {
+	if found := r.Explain(); strings.Contains(strings.Join(strings.Fields(found), " "), violation) {
 		t.Log(found)
 	} else {
 		t.Errorf("want %s, found %s:\n%s", violation, r.Verdict, found)

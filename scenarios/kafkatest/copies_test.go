@@ -134,8 +134,8 @@ func TestPassNamesWhatKafkaNeverDid(t *testing.T) {
 		if !strings.Contains(strings.Join(r.Gaps, "; "), "gaps in offsets, aborted records") {
 			t.Fatalf("%s, with the gaps %q", r.Verdict, r.Gaps)
 		}
-		if warns := strings.Contains(report.Summary(&r), "a restart before the first commit"); warns != (options != nil) {
-			t.Errorf("with %d options the pass says:\n%s", len(options), report.Summary(&r))
+		if warns := strings.Contains(testharness.Unwrapped(report.Summary(&r)), "a restart before the first commit"); warns != (options != nil) {
+			t.Errorf("with %d options the pass says:\n%s", len(options), testharness.Unwrapped(report.Summary(&r)))
 		}
 	}
 }

@@ -48,7 +48,7 @@ func expect(t *testing.T, want string, h scenarios.Harness, options ...scenarios
 	if err != nil {
 		got = "error: " + err.Error()
 	} else if len(r.Reasons) > 0 {
-		got = r.Explain()
+		got = testharness.Unwrapped(r.Explain())
 	}
 	t.Log(got)
 	got = strings.Join(strings.Fields(got), " ")

@@ -121,7 +121,7 @@ func TestUnusableInputIsRefused(t *testing.T) {
 		})},
 	} {
 		r, err := testharness.Run(t, c.harness)
-		text := r.Explain()
+		text := testharness.Unwrapped(r.Explain())
 		if err != nil {
 			text = err.Error()
 		}

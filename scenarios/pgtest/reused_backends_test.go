@@ -93,7 +93,7 @@ func TestHandlerThatNoticesReuseGetsFullSearch(t *testing.T) {
 				tier = scenarios.Handwritten
 			}
 			r := testharness.Explore(t, db.Handler(c.open), scenarios.Plans(1), scenarios.Only(tier), scenarios.HandlerLease(scenarios.Lease))
-			isWrong, said := c.want == "DOUBLED" || c.want == "NEVER ENDS", r.Explain()+fmt.Sprint(r.Observed)
+			isWrong, said := c.want == "DOUBLED" || c.want == "NEVER ENDS", testharness.Unwrapped(r.Explain())+fmt.Sprint(r.Observed)
 			if !strings.Contains(said, c.want) || c.want == "" && strings.Contains(said, "new Postgres backends") || isWrong == (r.Verdict == checker.Pass) {
 				t.Fatalf("want %q:\n%s", c.want, said)
 			}

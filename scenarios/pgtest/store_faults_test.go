@@ -118,7 +118,7 @@ func TestEffectByKeyIsCounted(t *testing.T) {
 		t.Errorf("no effect was counted: %+v", r.Effects)
 	}
 	r := testharness.Explore(t, finishing(""), options...)
-	if r.Verdict != checker.Violated || r.Reasons[0].Invariant != model.AtMostOneEffect || !strings.Contains(r.Explain(), "effects found") {
+	if r.Verdict != checker.Violated || r.Reasons[0].Invariant != model.AtMostOneEffect || !strings.Contains(testharness.Unwrapped(r.Explain()), "in the end: an effect of") {
 		t.Error(r.Explain())
 	}
 }

@@ -35,7 +35,7 @@ func TestPassNamesTheFaultsOfItsScenes(t *testing.T) {
 		"^the reply": "a worker crashes              not tried   its scenes did not run\n  the store fails               partial ",
 	} {
 		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes(scenes))
-		if summary := report.Summary(&r); err != nil || !strings.Contains(summary, want) {
+		if summary := testharness.Unwrapped(report.Summary(&r)); err != nil || !strings.Contains(summary, want) {
 			t.Errorf("want %q: %v\n%s", want, err, summary)
 		}
 	}

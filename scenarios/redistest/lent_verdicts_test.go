@@ -35,7 +35,7 @@ func mails(before func(context.Context, *redis.Client, scenarios.Message) error)
 func wantVerdict(t *testing.T, h scenarios.Harness, verdict checker.Verdict, reason string) {
 	t.Helper()
 	r := testharness.Explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Out(t.TempDir()))
-	if r.Verdict != verdict || !strings.Contains(r.Explain(), reason) {
+	if r.Verdict != verdict || !strings.Contains(testharness.Unwrapped(r.Explain()), reason) {
 		t.Errorf("%s, want %s with %q:\n%s", r.Verdict, verdict, reason, r.Explain())
 	}
 	if _, err := os.Stat(filepath.Join(filepath.Dir(r.Files[0]), "history.txt")); (err == nil) != (verdict == checker.Violated) {

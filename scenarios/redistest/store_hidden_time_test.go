@@ -125,7 +125,7 @@ func TestJobMayLoseConflict(t *testing.T) {
 	if r := testharness.Explore(t, withJob(nil), options...); r.Verdict != checker.Pass {
 		t.Error(r.Explain())
 	}
-	if r := testharness.Explore(t, withJob(errors.New("each run fails")), options...); !strings.Contains(r.Explain(), "each run fails") {
+	if r := testharness.Explore(t, withJob(errors.New("each run fails")), options...); !strings.Contains(testharness.Unwrapped(r.Explain()), "each run fails") {
 		t.Error(r.Explain())
 	}
 }

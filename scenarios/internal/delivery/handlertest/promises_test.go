@@ -37,7 +37,7 @@ func TestRunningPlanIsOnDisk(t *testing.T) {
 
 func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
 	r := testharness.WantNoViolation(t, webhook(), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
-	if summary := report.Summary(&r); !strings.Contains(summary, "not tried: the responses") {
+	if summary := testharness.Unwrapped(report.Summary(&r)); !strings.Contains(summary, "not tried: the responses") {
 		t.Error(summary)
 	}
 }

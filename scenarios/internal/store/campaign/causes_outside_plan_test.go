@@ -26,12 +26,12 @@ func TestFailureNamesMistakeOfHarness(t *testing.T) {
 	noEffects.Effects = func(context.Context, string) ([]model.Applied, error) { return nil, nil }
 	for want, h := range map[string]scenarios.Harness{"never read Env.Now": machineClock, "Harness.Effects found no effect at all": noEffects} {
 		r := testharness.Explore(t, h, scenarios.Seed(1), scenarios.Plans(500), scenarios.Budget(3*time.Second), scenarios.Only(scenarios.Stepped))
-		if r.Verdict != checker.Violated || !strings.Contains(r.Explain(), want) {
+		if r.Verdict != checker.Violated || !strings.Contains(testharness.Unwrapped(r.Explain()), want) {
 			t.Errorf("%s; want a violation with %q:\n%s", r.Verdict, want, r.Explain())
 		}
 	}
 	r := testharness.Explore(t, testharness.BrokenConsumer(broken.StuckInFlight), scenarios.Seed(1), scenarios.Only(scenarios.Stepped))
-	if text := r.Explain(); r.Verdict != checker.Violated || strings.Contains(text, "Env.Now") {
+	if text := testharness.Unwrapped(r.Explain()); r.Verdict != checker.Violated || strings.Contains(text, "Env.Now") {
 		t.Errorf("a consumer that reads Env.Now: %s", text)
 	}
 }
@@ -64,11 +64,11 @@ func TestFailureNamesMissingFact(t *testing.T) {
 		}},
 	} {
 		r := testharness.Explore(t, h, scenarios.Seed(1))
-		if r.Verdict != checker.Violated || !strings.Contains(r.Explain(), want) {
+		if r.Verdict != checker.Violated || !strings.Contains(testharness.Unwrapped(r.Explain()), want) {
 			t.Errorf("%s; want a violation with %q:\n%s", r.Verdict, want, r.Explain())
 		}
 	}
-	if r := testharness.Explore(t, testharness.Broken(broken.TakeoverTooEarly), scenarios.Seed(1)); strings.Contains(r.Explain(), "seems to") || strings.Contains(r.Explain(), "each other") {
+	if r := testharness.Explore(t, testharness.Broken(broken.TakeoverTooEarly), scenarios.Seed(1)); strings.Contains(testharness.Unwrapped(r.Explain()), "seems to") || strings.Contains(testharness.Unwrapped(r.Explain()), "each other") {
 		t.Errorf("a broken store gets a hint about its contract:\n%s", r.Explain())
 	}
 }
@@ -94,7 +94,7 @@ func TestFailureProposesNonce(t *testing.T) {
 		s, err := open(ctx, env)
 		return struct{ model.Store }{reentrant{s, map[string]string{}}}, err
 	}
-	if r := testharness.Explore(t, h, scenarios.Seed(1)); r.Verdict != checker.Violated || !strings.Contains(r.Explain(), "let the store implement BeginAs") {
+	if r := testharness.Explore(t, h, scenarios.Seed(1)); r.Verdict != checker.Violated || !strings.Contains(testharness.Unwrapped(r.Explain()), "let the store implement BeginAs") {
 		t.Errorf("%s; want a violation that names BeginAs:\n%s", r.Verdict, r.Explain())
 	}
 }

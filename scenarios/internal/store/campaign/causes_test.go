@@ -109,7 +109,7 @@ func TestFailureNamesItsCause(t *testing.T) {
 				t.Fatalf("%s %v, want %v\n%s\n%s", r.Verdict, got, c.reasons, r.Explain(), r.Plan)
 			}
 			for _, want := range c.want {
-				if !strings.Contains(r.Explain(), want) {
+				if !strings.Contains(testharness.Unwrapped(r.Explain()), want) {
 					t.Errorf("no %q in\n%s\n%s", want, r.Explain(), r.Plan)
 				}
 			}

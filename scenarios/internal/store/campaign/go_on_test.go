@@ -19,7 +19,7 @@ import (
 func wantTexts(t *testing.T, got string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(got, text) {
+		if !strings.Contains(testharness.Unwrapped(got), text) {
 			t.Errorf("want %q in:\n%s", text, got)
 		}
 	}
@@ -86,8 +86,8 @@ func TestStoreWithoutClaimIsToldSo(t *testing.T) {
 				Complete: func(_ context.Context, c scenarios.Call) error { s.add(c, lasts, true); return nil },
 			}
 		}, goesOn)
-		wantTexts(t, r.Explain(), "The store has no claim", "Fix: Let Begin write a claim")
-		if len(r.Findings) != findings || strings.Contains(r.Explain(), "NoLease") {
+		wantTexts(t, r.Explain(), "The store has no claim", "Fix: Let Begin write a safe claim")
+		if len(r.Findings) != findings || strings.Contains(testharness.Unwrapped(r.Explain()), "NoLease") {
 			t.Errorf("a mark of %v: want %d findings, and no NoLease:\n%s", lasts, findings, r.Explain())
 		}
 	}
@@ -100,8 +100,8 @@ func TestLockOfWholeWindowHasStepsAndFix(t *testing.T) {
 		t.Errorf("want a partial pass: %s", r.Explain())
 	}
 	r := testharness.Explore(t, h, append(options, scenarios.Complete())...)
-	text := r.Explain()
-	wantTexts(t, text, "STUCK: When a worker crashes", "After a crash, the message is blocked for 24h", "at 12h")
+	text := testharness.Unwrapped(r.Explain())
+	wantTexts(t, text, "STUCK: When a worker crashes", "After a crash, the message is blocked for 24h", "12h #2 Begin")
 	if strings.Index(text, "Give a claim a shorter time") > strings.Index(text, "scenarios.CrashBlocksMessage") || len(r.Accepted) > 0 {
 		t.Errorf("want the fix before the risk, and no accepted one:\n%s", text)
 	}

@@ -60,7 +60,7 @@ func TestSlowControlRunBlamesNoBystander(t *testing.T) {
 	testlevel.Long(t, "it waits for slow calls")
 	testlevel.Alone(t, "its leases end in real time")
 	r := testharness.Replay(t, forgetsWithLease(func(refusals int) bool { return refusals == 0 }), askedTwice)
-	if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "passes without") {
+	if r.Verdict != checker.Violated || strings.Contains(testharness.Unwrapped(r.Explain()), "passes without") {
 		t.Errorf("want a violation that spares the refused Begin, got %s", r.Explain())
 	}
 }

@@ -68,7 +68,7 @@ func TestFloodReusesItsKeys(t *testing.T) {
 	for _, flaw := range []string{"", expiredKeepsPlace, duplicateTakesPlace} {
 		for _, stated := range []int{3000, 2000} {
 			r := handwrittenOnly(t, cacheOf(flaw, 3000, stated), testharness.EveryRisk)
-			isTrue := r.Verdict == checker.Violated && strings.Contains(r.Explain(), flaw)
+			isTrue := r.Verdict == checker.Violated && strings.Contains(testharness.Unwrapped(r.Explain()), flaw)
 			if flaw == "" {
 				isTrue = r.Verdict == checker.Pass
 			}

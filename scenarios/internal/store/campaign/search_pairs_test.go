@@ -207,11 +207,11 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [kept]", "commit → COMMIT"} {
-		if !strings.Contains(r.Explain(), want) || !strings.Contains(string(html), want+"</td>") {
+		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !strings.Contains(string(html), want+"</td>") {
 			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
 		}
 	}
-	if !strings.Contains(r.Explain(), "#2 and #3 were interleaved") {
+	if !strings.Contains(testharness.Unwrapped(r.Explain()), "#2 and #3 were interleaved") {
 		t.Errorf("want both calls named:\n%s", r.Explain())
 	}
 	if strings.Contains(string(html), "<namespace>") {

@@ -122,7 +122,7 @@ func TestWrongTimesAreFound(t *testing.T) {
 			return s.functions()
 		})
 		r := testharness.Explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Plans(1), scenarios.Budget(time.Second))
-		if r.Verdict != checker.Violated || !strings.Contains(r.Explain(), string(want)) {
+		if r.Verdict != checker.Violated || !strings.Contains(testharness.Unwrapped(r.Explain()), string(want)) {
 			t.Errorf("want %s, got %s", want, r.Explain())
 		}
 	}
