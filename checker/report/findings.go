@@ -23,7 +23,9 @@ type Finding struct {
 	Evidence *Evidence `json:"evidence,omitempty"`
 	// Invariant is empty for a blocked message in the report of an earlier release.
 	Invariant model.InvariantID `json:"invariant,omitempty"`
-	_         struct{}
+	// FurtherRows has the steps of the other rows of the table that the same limit explains.
+	FurtherRows []Finding `json:"further_rows,omitempty"`
+	_           struct{}
 }
 
 // Evidence has a violation other than the report's own, so that the page can draw it. The fields are those of a [Report].

@@ -25,6 +25,9 @@ func (r *Report) NumberedFindings() (numbered []NumberedFinding) {
 		} else {
 			all = append(all, NumberedFinding{Finding: f})
 		}
+		for _, further := range f.FurtherRows {
+			all = append(all, NumberedFinding{Finding: further})
+		}
 	}
 	if len(r.Reasons) > 0 {
 		all[0].Evidence = &Evidence{Reasons: r.Reasons, History: r.History}

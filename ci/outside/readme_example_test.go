@@ -195,7 +195,8 @@ func TestPrintedCommandsReproduceFailure(t *testing.T) {
 		t.Fatalf("a store whose Complete deletes the record passed:\n%s", first)
 	}
 	s.reproduces(first, first, "run again:")
-	more := readFile(t, filepath.Join(printed(first, "files:"), "commands.txt"))
+	folder := filepath.Dir(strings.TrimPrefix(printed(first, "report: "), "file://"))
+	more := readFile(t, filepath.Join(folder, "commands.txt"))
 	s.reproduces(first, more, "run again:")
 	s.reproduces(first, more, "same seed:")
 	s.reproduces(first, more, "judge again:")

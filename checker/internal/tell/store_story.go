@@ -107,11 +107,14 @@ func (s *storeStory) addCalls() {
 	}
 }
 
-// shownStatements leaves out those of the other calls if one call is to blame, and no requests were interleaved.
+// fewStatements fit on a screen with the rest of their finding.
+const fewStatements = 4
+
+// shownStatements leaves out those of the other calls if there are many, one call is to blame, and no requests were interleaved.
 func (s *storeStory) shownStatements() []StoreStatement {
 	all := slices.DeleteFunc(slices.Clone(s.Statements), func(w StoreStatement) bool { return s.call(w.Operation) == nil })
 	isInOrder := slices.IsSortedFunc(all, func(a, b StoreStatement) int { return cmp.Compare(a.Operation, b.Operation) })
-	if s.Source == "" || !isInOrder {
+	if len(all) <= fewStatements || s.Source == "" || !isInOrder {
 		return all
 	}
 	return slices.DeleteFunc(all, func(w StoreStatement) bool {

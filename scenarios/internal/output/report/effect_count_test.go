@@ -147,7 +147,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 				*r = passOfInbox()
 				r.Facts, r.Counts.Unavoidable = []string{checker.RepeatsAccepted}, 109
 			},
-			"at least once, with 109 repeated effects, which the test accepts\n", "exactly once",
+			"at least once, with 109 repeated effects, which the test accepts.", "exactly once",
 		},
 		{
 			"a waiver", func(r *checker.Report) {
@@ -199,7 +199,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 	} {
 		r := passByKey()
 		c.change(&r)
-		if text := report.Summary(&r); !strings.Contains(text, c.want) || strings.Contains(text, c.untrue) {
+		if text := strings.ReplaceAll(report.Summary(&r), "\n      ", " "); !strings.Contains(text, c.want) || strings.Contains(text, c.untrue) {
 			t.Errorf("%s: want %q and no %q in\n%s", c.name, c.want, c.untrue, text)
 		}
 	}

@@ -63,7 +63,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: "it came true"})
 		}
 		text := report.Summary(&r)
-		wanted := []string{"shop: pass, partial; ", "partial: a doubt", "report.html has 30 more", "EFFECTONCE_OUT"}
+		wanted := []string{"shop: pass, partial, ", "partial: a doubt", "report.html has 30 more", "EFFECTONCE_OUT"}
 		for _, a := range r.Accepted {
 			wanted = append(wanted, a.String())
 		}

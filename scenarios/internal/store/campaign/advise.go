@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -17,6 +18,9 @@ import (
 // advise says what to do about a violation that no fact or risk explains. isSteady says that the plan has failed in each run, so that
 // one pass of a changed plan means something.
 func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, found *finding, isSteady bool) {
+	if strings.HasPrefix(found.Fix, "If that is your design") && found.suspect != suspectCap { // it may be a bug just as well
+		found.Fix = cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f)) + "\n" + strings.Replace(found.Fix, "If that is", "If these steps are", 1)
+	}
 	if found.Fix != "" || g.Config.StopsAtFirst {
 		return
 	}
@@ -72,6 +76,12 @@ const (
       scenarios.Accept(scenarios.LateWorker, "why that is so")`
 )
 
+// fixOfOvertakenCall is for a call that has acted on what it read before a rival's write. The invariant only names the symptom then.
+func fixOfOvertakenCall(method string) string {
+	return "Let " + method + " check and write in one atomic step: repeat the condition in the write, or lock the record " +
+		"before you read it. If the write changes nothing, another worker was first."
+}
+
 // fixOfCall is empty unless the calls of a small plan say more than its invariant.
 func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	r, h := f.Judgement.Reason, f.Result.History
@@ -84,6 +94,8 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	switch {
 	case r.Invariant == model.KeysIndependent && diagnose.MetError(f.Result, wrong.ID):
 		return "Take only a conflict on this very key for a duplicate, and return each other error. " + g.fixOfInvariant(f)
+	case slices.Equal(r.Fields, []string{"result"}) && r.Invariant != model.KeysIndependent:
+		return "Store each result whole and under its own key. If it does not fit, let Complete return an error."
 	case r.Invariant == model.KeysIndependent, r.Invariant == model.SurvivesRestart, r.Fields != nil:
 		return ""
 	case r.Invariant == model.NoLostEffect && has(func(o model.Operation) bool { return o.EffectFailed }):

@@ -183,7 +183,8 @@ func (g *Campaign) withBlockedMessage(r checker.Report, t *Totals) checker.Repor
 		}
 		r = blocked
 	}
-	r.Findings = slices.Concat(r.Findings, []checker.Finding{found}, g.alsoBlocked)
+	found.FurtherRows = g.alsoBlocked
+	r.Findings = append(r.Findings, found)
 	r.Table = r.Table.Add(row)
 	isAssumed := func(a checker.AcceptedRisk) bool { return a.Risk == model.CrashBlocksMessage }
 	r.Accepted = slices.DeleteFunc(slices.Clone(r.Accepted), isAssumed)

@@ -87,7 +87,7 @@ func (g *Campaign) pastRow(found finding) finding {
 		return found
 	}
 	leftOut := append(slices.Clip(g.Target.LeftOut), target.Optional{
-		Name: "a moment in which " + rows.When(causes...),
+		Name: fmt.Sprintf("the cause %q", rows.When(causes...)),
 		In:   func(calls []*model.Operation) bool { return rows.Includes(harm.AllCauses(h.Contract, calls), causes) },
 	})
 	if !target.LeaveOut(leftOut, h, reason.Invariant, reason.WrongOperation, cmp.Or(reason.ShownBy, reason.WrongOperation)) {

@@ -44,8 +44,8 @@ func (g *Campaign) offerFailingOpen(ctx context.Context, f *diagnose.Failure, fo
 
 const lineOfFailingOpen = `scenarios.Accept(scenarios.Doubled.After(scenarios.StoreError), "why that is so")`
 
-// withFallbacks gives each further red row of a fallback its steps. The later runs have only assumed the cell, and seen those rows.
-func withFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitness) []checker.Finding {
+// explainFallbacks gives each further red row of a fallback its steps. The later runs have only assumed the cell, and seen those rows.
+func explainFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitness) {
 	offer := slices.IndexFunc(found, func(f checker.Finding) bool { return slices.Contains(f.Lines, lineOfFailingOpen) })
 	for _, cause := range causesOfFallback() {
 		witness, isSeen := seen[cause]
@@ -54,13 +54,13 @@ func withFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitness
 		}
 		further := found[offer]
 		further.When, further.Result = rows.When(cause), string(witness.harm)
-		further.Steps, further.Evidence, further.Plan = witness.steps, witness.evidence, ""
+		further.Steps, further.Evidence = witness.steps, witness.evidence
+		further.Plan, further.FurtherRows = "", nil
 		hasRow := func(f checker.Finding) bool { return f.When == further.When && f.Result == further.Result }
 		if !slices.ContainsFunc(found, hasRow) {
-			found = append(found, further)
+			found[offer].FurtherRows = append(found[offer].FurtherRows, further)
 		}
 	}
-	return found
 }
 
 // excusesFallback is for a campaign that accepts the cell. A plan that needs luck has no control run, so the rest of the test decides.

@@ -107,7 +107,7 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	found, ending := findings.GoOn(ctx, l, first)
 	l.found = found
 	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
-	r.Findings = withFallbacks(r.Findings, l.fallbacks)
+	explainFallbacks(r.Findings, l.fallbacks)
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	r.Assess()
 	return r
@@ -123,7 +123,7 @@ func unlistedLines(assumed []string, found []finding) string {
 	if len(assumed) == 0 {
 		return ""
 	}
-	return "\nThe test would still fail if you added only these lines:\n      " + strings.Join(assumed, "\n      ")
+	return "\nTo go on, the run has assumed the following. Do not add it, because the test would still fail:\n      " + strings.Join(assumed, "\n      ")
 }
 
 // laterRuns implements [findings.Test]. Each finishes the phases that its table needs. For the others, they
@@ -261,8 +261,12 @@ func (g *Campaign) with(t target.Target) *Campaign {
 // apartFromThat takes the rest of its first sentence.
 func (g *Campaign) apartFromThat(ending string) string {
 	text := "Apart from that, the run found nothing" + ending
-	if g.Target.LeftOut != nil {
-		text += " These bugs can hide others, so run the test again after the fixes."
+	var names []string
+	for _, part := range g.Target.LeftOut {
+		names = append(names, part.Name)
+	}
+	if names != nil {
+		text += " Run the test again after the fixes, because they can uncover bugs that need " + strings.Join(names, ", or ") + "."
 	}
 	return text
 }

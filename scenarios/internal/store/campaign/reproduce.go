@@ -139,7 +139,10 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	g.advise(ctx, b, f, &found, replays.AllFailed())
 	f = g.traced(ctx, b, f)
 	found.failure, found.report = f, g.reportFailure(t, f)
-	g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
+	culprit := g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
+	if culprit.Overtaken != "" && found.Fix != "" && found.Lines == nil && found.suspect != suspectNoClaim {
+		found.Fix = fixOfOvertakenCall(culprit.Overtaken)
+	}
 	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
 		found.Fix = g.fixOfInvariant(f)
 	}

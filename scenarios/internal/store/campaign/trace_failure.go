@@ -37,8 +37,9 @@ func (g *Campaign) traced(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 }
 
 // addStatements gives each reason the requests of its operations, and names the call and the line that left the record wrong.
-// isSteady says that the plan has failed in each run, so that one pass of a changed plan means something.
-func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, r *checker.Report, isSteady bool) {
+// isSteady says that the plan has failed in each run, so that one pass of a changed plan means something. It returns the culprit
+// of the first reason.
+func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, r *checker.Report, isSteady bool) (first diagnose.Culprit) {
 	all := g.statementsOf(ctx, b, f)
 	passesWithout := func(operations []int) bool { return isSteady && g.passesWithout(ctx, b, f, operations) }
 	for i := range r.Reasons {
@@ -57,8 +58,12 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 		}
 		blame(reason, culprit)
 		sent.Quote(reason)
+		if i == 0 {
+			first = culprit
+		}
 	}
 	r.FillDeprecated()
+	return first
 }
 
 func blame(r *checker.Reason, c diagnose.Culprit) {

@@ -21,6 +21,8 @@ type Culprit struct {
 	Operation int    // 0: the steps do not tell
 	Source    string // the line of its guilty statement; it may be unknown
 	Sentence  string // what the statements or the control run have shown; it may be empty
+	// Overtaken is the culprit's method, if a rival has written between two of its requests.
+	Overtaken string
 	Arrow     string // if set, the arrow moves to the culprit, with these words
 }
 
@@ -109,7 +111,7 @@ func (q *inquiry) overtakenCall() (Culprit, bool) {
 	}
 	sentence := fmt.Sprintf("%s: #%d wrote between two requests of %s #%d.",
 		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)
-	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence}, true
+	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Overtaken: run.MethodOf(overtaken.Kind)}, true
 }
 
 // afterRival returns the statements of an overtaken call that follow the first write of its rival inside it.
