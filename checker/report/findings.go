@@ -23,9 +23,25 @@ type Finding struct {
 	Evidence *Evidence `json:"evidence,omitempty"`
 	// Invariant is empty for a blocked message in the report of an earlier release.
 	Invariant model.InvariantID `json:"invariant,omitempty"`
-	// FurtherRows has the steps of the other rows of the table that the same limit explains.
-	FurtherRows []Finding `json:"further_rows,omitempty"`
+	// FurtherRows are the other rows of the table that have the same fix and the same Lines.
+	FurtherRows []FurtherRow `json:"further_rows,omitempty"`
 	_           struct{}
+}
+
+// FurtherRow has the steps of a red row that has no [Finding] of its own. The fields are those of a finding.
+type FurtherRow struct {
+	When     string    `json:"when"`
+	Result   string    `json:"result"`
+	Steps    string    `json:"steps"`
+	Evidence *Evidence `json:"evidence"`
+	_        struct{}
+}
+
+func (f Finding) in(row FurtherRow) Finding {
+	f.When, f.Result = row.When, row.Result
+	f.Steps, f.Evidence = row.Steps, row.Evidence
+	f.Plan, f.FurtherRows = "", nil
+	return f
 }
 
 // Evidence has a violation other than the report's own, so that the page can draw it. The fields are those of a [Report].

@@ -25,8 +25,8 @@ func (r *Report) NumberedFindings() (numbered []NumberedFinding) {
 		} else {
 			all = append(all, NumberedFinding{Finding: f})
 		}
-		for _, further := range f.FurtherRows {
-			all = append(all, NumberedFinding{Finding: further})
+		for _, row := range f.FurtherRows {
+			all = append(all, NumberedFinding{Finding: f.in(row)})
 		}
 	}
 	if len(r.Reasons) > 0 {

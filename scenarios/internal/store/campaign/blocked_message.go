@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -97,7 +98,7 @@ func (g *Campaign) observeBlocking(ctx context.Context, total *Totals, _ time.Ti
 // explainBlocking gives a further red row its steps. The plan has passed only because the run assumes the risk.
 func (g *Campaign) explainBlocking(total *Totals, played *diagnose.Played, causes []model.Cause) {
 	row := checker.Row{When: rows.When(causes...), Result: string(g.harmOfBlocking())}
-	isKnown := func(f checker.Finding) bool { return f.When == row.When }
+	isKnown := func(known report.FurtherRow) bool { return known.When == row.When }
 	if g.blocked == nil || rowOf(g.blocked, g.blocked.Judgement.Reason).When == row.When || slices.ContainsFunc(g.alsoBlocked, isKnown) {
 		return
 	}
@@ -108,10 +109,8 @@ func (g *Campaign) explainBlocking(total *Totals, played *diagnose.Played, cause
 	}
 	r := g.reportFailure(total, played)
 	r.Reasons[0].Headline = headline(row)
-	r.Plan = "" // only a plan with a crash fails when it runs again
-	found := g.blockedFinding(played)
-	found.When, found.Result = row.When, row.Result
-	g.alsoBlocked = append(g.alsoBlocked, findings.WithSteps(found, &r))
+	further := report.FurtherRow{When: row.When, Result: row.Result, Steps: r.Explain(), Evidence: findings.EvidenceOf(&r)}
+	g.alsoBlocked = append(g.alsoBlocked, further)
 }
 
 // findBlockedMessage lets the campaign assume the risk if a redelivery after a crash is refused.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -52,10 +53,7 @@ func explainFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitn
 		if !isSeen || offer < 0 {
 			continue
 		}
-		further := found[offer]
-		further.When, further.Result = rows.When(cause), string(witness.harm)
-		further.Steps, further.Evidence = witness.steps, witness.evidence
-		further.Plan, further.FurtherRows = "", nil
+		further := report.FurtherRow{When: rows.When(cause), Result: string(witness.harm), Steps: witness.steps, Evidence: witness.evidence}
 		hasRow := func(f checker.Finding) bool { return f.When == further.When && f.Result == further.Result }
 		if !slices.ContainsFunc(found, hasRow) {
 			found[offer].FurtherRows = append(found[offer].FurtherRows, further)
@@ -128,9 +126,9 @@ func (t *Totals) noteFallbacks(r *run.Result) {
 		if answered == nil {
 			continue
 		}
-		if report := checker.Check(answered); report.Verdict == checker.Violated {
-			report.Reasons = report.Reasons[:1]
-			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &report.Reasons[0]), report.Explain(), findings.EvidenceOf(&report)}
+		if judged := checker.Check(answered); judged.Verdict == checker.Violated {
+			judged.Reasons = judged.Reasons[:1]
+			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &judged.Reasons[0]), judged.Explain(), findings.EvidenceOf(&judged)}
 		}
 	}
 }
