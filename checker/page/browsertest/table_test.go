@@ -37,8 +37,8 @@ func rowsLeadToSteps(t *testing.T, ctx context.Context) {
 	const ids = `[...document.querySelectorAll('[id]')].map(node => node.id)`
 	for kind, want := range map[string]string{
 		"wrapper": "4 findings: DOUBLED, LOST.",
-		"store":   "3 findings: WRONG ANSWER, DOUBLED.",
-		"loop":    "3 findings: DOUBLED, LOST.",
+		"store":   "2 findings: WRONG ANSWER, DOUBLED.",
+		"loop":    "2 findings: DOUBLED, LOST.",
 	} {
 		t.Run(kind, func(t *testing.T) {
 			for _, width := range []int64{laptop, narrow} {
@@ -63,13 +63,13 @@ func acceptedRow(t *testing.T, ctx context.Context) {
 	p := open(t, ctx, withFindings(t, "wrapper"), laptop, "")
 	p.want(`new Set(['bad', 'accepted', 'good'].map(name => getComputedStyle(document.querySelector('#harms .' + name)).color)).size`, "3")
 	p.want(texts("#harms tr:has(.accepted) :is(th, a)"), "the store fails|Accepted risk")
-	p.want(texts("#finding-3 .line"), `scenarios.Accept(scenarios.Lost.After(scenarios.FailedWork), "why that is so"),`+"\n")
+	p.want(texts("#finding-2 .line"), `scenarios.Accept(scenarios.Lost.After(scenarios.FailedWork), "why that is so"),`+"\n")
 }
 
 func keysMoveOneTimeline(t *testing.T, ctx context.Context) {
 	const headings = `[...document.querySelectorAll('.detail h2')].slice(0, 2).map(node => node.textContent)`
 	p := open(t, ctx, withFindings(t, "store"), laptop, "")
-	p.want(headings, "#2 begin,#3 commit-effect")
+	p.want(headings, "#2 begin,#4 commit-effect")
 	p.click(`#finding-2 .call.wrong`)
 	p.press(kb.Home)
 	p.want(headings, "#2 begin,#1 begin")
