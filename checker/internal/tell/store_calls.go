@@ -111,7 +111,7 @@ func (w callWords) arguments(o *model.Operation) (words []string) {
 	if o.Effect.ID != "" && o.Effect.Amount <= 0 { // some stores take it for no effect
 		words = append(words, fmt.Sprint("with the amount ", o.Effect.Amount))
 	}
-	if o.Reason != "" && slices.Contains(w.wrongFields, "reason") {
+	if o.Kind == model.Bury || (o.Kind == model.Release && slices.Contains(w.wrongFields, "reason")) {
 		words = append(words, "with the reason "+plain(o.Reason))
 	}
 	if o.Payload > 1 {
