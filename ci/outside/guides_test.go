@@ -41,11 +41,11 @@ func TestWebhookPage(t *testing.T) {
 	s.mustPassOrSkip("go test -count=1 -v .", "TestWebhook: pass, ")
 
 	s.edit("middleware.go", "rdb.Eval(ctx, unlock, []string{key}, token)", "rdb.Del(ctx, key)")
-	s.expect("go test -count=1 .", 1, "DOUBLED: ", "scenarios.Accept(scenarios.LateWorker, ")
+	s.expect("go test -count=1 .", 1, ") DOUBLED when ", "scenarios.Accept(scenarios.LateWorker, ")
 
 	s.edit("middleware.go", "rdb.Del(ctx, key)", "rdb.Eval(ctx, unlock, []string{key}, token)")
 	s.edit("middleware.go", "context.WithoutCancel(r.Context())", "context.Context(r.Context())")
-	s.expect("go test -count=1 .", 1, "DOUBLED: ", "scenarios.Doubled.After(scenarios.Shutdown)")
+	s.expect("go test -count=1 .", 1, ") DOUBLED when ", "scenarios.Doubled.After(scenarios.Shutdown)")
 }
 
 func TestRedisStreamPage(t *testing.T) {
@@ -102,7 +102,7 @@ func TestWrapperPage(t *testing.T) {
 	s := newModule(t, files)
 	s.useServersOfCaller()
 	out := s.mustPassOrSkip("EFFECTONCE_SEED=1 EFFECTONCE_COMPLETE=1 go test -count=1 -v .", "TestDo: pass, ")
-	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 2)[0])
+	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 3)[0])
 
 	listing := files["wrapper_test.go"]
 	options := regexp.MustCompile(`(?m)^\t\t(scenarios\.Accept\(.*\), )".*\n`)

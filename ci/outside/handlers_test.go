@@ -83,12 +83,12 @@ func TestHandlerTestsAreShort(t *testing.T) {
 // result is how a test of the team ended.
 type result struct{ action, output string }
 
-var foundWord = regexp.MustCompile(`_test\.go:\d+: (LOST|DOUBLED|STUCK|NEVER ENDS|HANGS|MISSING|PUT ASIDE|GIVEN UP|OUT OF ORDER): `)
+var foundWord = regexp.MustCompile(`(LOST|DOUBLED|STUCK|NEVER ENDS|HANGS|MISSING|PUT ASIDE|GIVEN UP|OUT OF ORDER)(?: when |: )`)
 
 // check compares the result with the word that the kit must find. An empty word is for a right handler.
 func (r result) check(t *testing.T, want, all string) {
 	got := ""
-	if found := foundWord.FindStringSubmatch(r.output); found != nil {
+	if found := foundWord.FindStringSubmatch(r.ownFinding()); found != nil && r.action == "fail" {
 		got = found[1]
 	}
 	switch {
@@ -105,7 +105,7 @@ func (r result) check(t *testing.T, want, all string) {
 
 var (
 	sentStatement = regexp.MustCompile(`(?m)^ *>.*→`)
-	ownLine       = regexp.MustCompile(`(?m)^ *>.* \w+\.go:\d+`)
+	ownLine       = regexp.MustCompile(`(?m)^ *>.* (\w+\.go)?:\d+ `)
 )
 
 // resultsOf reads the output of go test -json.
@@ -176,4 +176,16 @@ func namesIn(t *testing.T, dir string) (names []string) {
 		}
 	}
 	return names
+}
+
+// ownFinding returns the failure from the finding that "run again" repeats, because that is the report's verdict.
+func (r result) ownFinding() string {
+	number := "1"
+	if named := regexp.MustCompile(`repeats finding (\d+)`).FindStringSubmatch(r.output); named != nil {
+		number = named[1]
+	}
+	if _, finding, isNumbered := strings.Cut(r.output, "        "+number+") "); isNumbered {
+		return finding
+	}
+	return r.output
 }

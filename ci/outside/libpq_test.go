@@ -29,7 +29,7 @@ func checkLibpq(t *testing.T, version string) {
 		{"TestWrongOnLibpq", "fail", "Look at orders_test.go:53", 0},
 		{"TestWrongOnPgx", "pass", "server errors", 0},
 		{"TestWrongOnDefault", "pass", "  not tried: your code on lib/pq", 1},
-		{"TestPortableStoreOnDefault", "pass", "  not tried: your code on lib/pq", 1},
+		{"TestPortableStoreOnDefault", "pass", "  not tried:   your code on lib/pq", 1},
 		{"TestStoreOnDefault", "fail", "SQLSTATE 23505", 1},
 		{"TestTwoDrivers", "fail", "names no driver yet", 0},
 	} {
@@ -44,7 +44,7 @@ func checkLibpq(t *testing.T, version string) {
 			if got.action != want.action || !strings.Contains(got.output, want.text) {
 				t.Errorf("%s, want %s with %q:\n%s", got.action, want.action, want.text, got.output)
 			}
-			if notices := strings.Count(got.output, "ran on pgx"); notices != want.notices {
+			if notices := strings.Count(strings.Join(strings.Fields(got.output), " "), "ran on pgx"); notices != want.notices {
 				t.Errorf("the default driver is named %d times, want %d:\n%s", notices, want.notices, got.output)
 			}
 		})

@@ -351,7 +351,7 @@ func printed(out, label string) string {
 // operations.
 func explanation(out string) string {
 	found := regexp.MustCompile(`(?s)violated invariant .*?\n\s*\n.*?\n\s*\n`).FindString(out)
-	return strings.TrimSpace(found)
+	return strings.Join(strings.Fields(found), " ") // only a numbered finding wraps its first line
 }
 
 func (s *userModule) run(command string) (string, error) {
