@@ -73,7 +73,7 @@ func TestRunPrintsEachAssumedLine(t *testing.T) {
 		store.Complete = func(_ context.Context, c scenarios.Call) error { s.add(c, mapTTL, true); return nil }
 		return store
 	}, goesOn)
-	wantTexts(t, r.Explain(), "NoEarlySteal", "if you added only these lines", "Precision: time.Second")
+	wantTexts(t, r.Explain(), "NoEarlySteal", "because the test would still fail", "Precision: time.Second")
 }
 
 func TestStoreWithoutClaimIsToldSo(t *testing.T) {
