@@ -167,7 +167,7 @@ func (t Table) InDoubt() Table {
 	for i, row := range t {
 		if row.Result == RowOnce || row.Result == RowAtLeastOnce {
 			t[i].Result = RowPartial
-			t[i].Why = "its scenes passed, but the run has left a question open"
+			t[i].Why = "no harm was found, but the run has left a question open"
 		}
 	}
 	return t

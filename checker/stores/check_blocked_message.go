@@ -22,7 +22,7 @@ func blockedMessage(rules *model.Rules, events []model.Event) *report.Reason {
 		r.Sentence = "The message never had its effect: it was marked, and then its worker crashed, failed or missed the reply."
 	case rules.NoLease:
 		r.Sentence = "The message never had its effect: " +
-			"with Contract.NoLease, no worker can take over a claim whose worker has crashed or missed the reply."
+			"its claim has no lease, so no worker can take it over after a crash or a lost reply."
 	default:
 		r.Sentence = fmt.Sprintf("After a crash, the message is blocked for %v: "+
 			"no worker can take over a message within the dedup window, because the lease is as long.", found.event.Lease)

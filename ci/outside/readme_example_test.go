@@ -151,7 +151,7 @@ func TestStoresAndPatterns(t *testing.T) {
 		"TestOwnClock":  {"TestOwnClock: pass, complete", "ran on a fake clock"},
 		"TestInbox":     {"TestInbox: pass, ", `<th scope="row">Forever</th><td class="">a store that keeps each DONE message`},
 		"TestPostgres":  {"TestPostgres: pass, ", "capabilities: Fencer"},
-		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "aged the server", "would miss a day in the key", "clock=server", "those of go-redis were off"},
+		"TestResponses": {"TestResponses: pass, complete, accepted risks: 2", "each replay was compared", "data older instead of waiting", "has the date in it", "clock=server", "those of go-redis were off"},
 	} {
 		_, printed, _ := strings.Cut(out, "=== RUN   "+test+"\n")
 		printed, _, _ = strings.Cut(printed, "=== RUN   ")

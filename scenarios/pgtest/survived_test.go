@@ -32,7 +32,7 @@ func TestPassNamesTheFaultsOfItsScenes(t *testing.T) {
 	})
 	for scenes, want := range map[string]string{
 		".":          " places; lost requests, lost replies, server errors, outages",
-		"^the reply": "a worker crashes              not tried   its scenes did not run\n  the store fails               partial ",
+		"^the reply": "a worker crashes              not tried   this run did not get to it\n  the store fails               partial ",
 	} {
 		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes(scenes))
 		if summary := testharness.Unwrapped(report.Summary(&r)); err != nil || !strings.Contains(summary, want) {

@@ -88,7 +88,7 @@ func TestFailedAgeingFallsBackToRealTime(t *testing.T) {
 	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }
 	r := testharness.WantNoViolation(t, h, scenarios.Only(scenarios.Handwritten))
 	gaps := strings.Join(r.Gaps, "\n")
-	if r.Scope.TTLAbove == "" || !strings.Contains(gaps, "a lock is held") || strings.Contains(gaps, "the kit aged the data") {
+	if r.Scope.TTLAbove == "" || !strings.Contains(gaps, "a lock is held") || strings.Contains(gaps, "data older instead of waiting") {
 		t.Errorf("scope %+v, gaps:\n%s", r.Scope, gaps)
 	}
 }

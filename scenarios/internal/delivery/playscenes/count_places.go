@@ -94,7 +94,7 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 	needsSearch := search != nil || (s.OfHandler && !s.InProcess) || lacksLaterSearch
 	switch {
 	case c.hidden > 0:
-		result.Why = fmt.Sprintf("%s in %d of %d scenes, which the bug of a red row may explain", c.hiddenVerdict, c.hidden, c.all())
+		result.Why = fmt.Sprintf("%s in %d of %d cases, which the bug of a red row may explain", c.hiddenVerdict, c.hidden, c.all())
 	case s.Unreached[row.Cause] != "":
 		result.Result = checker.RowNotTried
 		result.Why = s.Unreached[row.Cause]
@@ -102,11 +102,11 @@ func (s *Series) resultOf(row rows.Row, r *checker.Report) checker.Row {
 		result.Result = checker.RowNotTried
 		result.Why = s.whyNotTried(row.Cause, c, r)
 	case c.open > 0:
-		result.Why = fmt.Sprintf("%d of %d scenes have no result", c.open, c.all())
+		result.Why = fmt.Sprintf("%d of %d cases have no result", c.open, c.all())
 	case s.report.Scope == nil && r.Verdict != checker.Pass:
 		result.Why = "the run ended early"
 	case c.missed > 0:
-		result.Why = fmt.Sprintf("the kit could not bring about %d of %d scenes, such as: %s", c.missed, c.all(), c.firstMissed)
+		result.Why = fmt.Sprintf("the kit could not bring about %d of %d cases, such as: %s", c.missed, c.all(), c.firstMissed)
 	case row.Cause == model.Race && needsSearch && !hasSearchedRaces(search):
 		result.Why = "the search of schedules did not finish"
 	case s.OpenCauses[row.Cause] != "":
@@ -148,15 +148,15 @@ func hasSearchedRaces(search *checker.Search) bool {
 func (s *Series) whyNotTried(cause model.Cause, c *sceneCount, r *checker.Report) string {
 	switch {
 	case c.missed > 0:
-		return "the kit could not bring about its scenes"
+		return "the kit could not make that happen"
 	case cause == model.StoreError && s.InProcess:
 		return "the kit sees no server"
 	case c.open > 0, s.report.Scope == nil && r.Verdict != checker.Pass:
-		return "its scenes did not run"
+		return "this run did not get to it"
 	case len(c.ruledOut) > 0:
 		return c.ruledOut[0].unreachable
 	}
-	return "the test has no such scene"
+	return "the kit does not try that in this kind of test"
 }
 
 // deadLetters counts the messages that the code has put aside. That is no harm, but such a message may have had no effect.

@@ -60,7 +60,7 @@ func TestOnceNeedsEachPlace(t *testing.T) {
 		want   checker.Row
 	}{
 		"each is hit":    {need: Required, isHit: true, want: checker.Row{Result: checker.RowOnce, Places: 2}},
-		"one is missed":  {need: Required, want: checker.Row{Result: checker.RowPartial, Why: "the kit could not bring about 1 of 3 scenes, such as: " + title}},
+		"one is missed":  {need: Required, want: checker.Row{Result: checker.RowPartial, Why: "the kit could not bring about 1 of 3 cases, such as: " + title}},
 		"does not recur": {need: Wanted, want: checker.Row{Result: checker.RowOnce, Places: 1}},
 		"out of reach": {
 			need: Required, whyNot: "the kit is blind",

@@ -72,7 +72,7 @@ const (
 	fixOfStaleCompletion = `Let Complete write DONE only if the record still has its claim, and return an error otherwise.
   If your claim is not meant to fence, keep it in a map of each store, replace Complete by CompleteByKey, and accept the risk:
       claims.Store(c.Key(), claim) // in Begin, if granted; claims is a sync.Map
-      CompleteByKey: func(ctx context.Context, c scenarios.Call) error { claim, _ := claims.Load(c.Key()); … }, // claim may be nil
+      claim, _ := claims.Load(c.Key()) // in CompleteByKey; claim may be nil
       scenarios.Accept(scenarios.LateWorker, "why that is so")`
 )
 

@@ -36,8 +36,8 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 			"window: a message is remembered for %v less the time since its first claim, and that end may take a live claim", p.Contract.Window))
 	}
 	if p.Ages {
-		const aged = "time: the kit aged the server's data instead of waiting. It moved no time in the name of a key, so it would miss " +
-			"a day in the key. It would also miss too early a deadline in a token or an encoded value"
+		const aged = "time: the kit made the server's data older instead of waiting. It would miss a key whose name has the date in it, " +
+			"and too early a deadline in a token or an encoded value"
 		r.Notes = append(r.Notes, checker.Note{Kind: note.Untested, Text: aged, Brief: "a date in a key"})
 		lines = append(lines, aged)
 	}
