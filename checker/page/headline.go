@@ -164,7 +164,12 @@ func remedy(r *checker.Report) []sentence {
 	if r.Verdict != checker.Violated || len(r.Reasons) == 0 {
 		return nil
 	}
-	return slices.Concat(labelled("How to fix it", r.Reasons[0].Advice), labelled("Look at", r.Reasons[0].Source))
+	reason := r.Reasons[0]
+	label := "Look at"
+	if reason.SourceIsGeneral {
+		label = "Start at"
+	}
+	return slices.Concat(labelled("How to fix it", reason.Advice), labelled(label, reason.Source))
 }
 
 func plain(text string) sentence { return sentence{Parts: []part{{Text: text}}} }

@@ -40,7 +40,10 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 			set:   func(h *model.History) { h.Contract = assuming(h.Contract, risk) },
 		})
 	}
-	fixOfLate := "Let Complete return an error if it has not written DONE."
+	fixOfLate := "Let Complete write DONE only if the record still has its claim, and return an error otherwise."
+	if completesByKey(h) {
+		fixOfLate = "Let Complete return an error if it has not written DONE."
+	}
 	if claimsBesideCompletion(h) {
 		fixOfLate += " Let a takeover spare a DONE record, in the statement that writes the claim."
 	}
@@ -65,7 +68,11 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 
 // namesEachClaim is false for a store that needs all of LateWorker anyway, because its calls go by key.
 func namesEachClaim(h *model.History) bool {
-	return !h.Contract.ReleasesByKey && !slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Complete })
+	return !h.Contract.ReleasesByKey && !completesByKey(h)
+}
+
+func completesByKey(h *model.History) bool {
+	return slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Complete })
 }
 
 // isOfRiskyRelease reports whether a release by key explains the history. A record that such a release has removed looks as if it

@@ -125,7 +125,8 @@ end 4
 		t.Fatal(err)
 	}
 	found, _ := checker.KnownLimit(h)
-	if !strings.Contains(found.Needs, "after its claim was released") || !strings.Contains(found.Fix, "Let Release spare a DONE") {
+	if !strings.Contains(found.Needs, "after its claim was released") || !strings.Contains(found.Fix, "Let Release spare a DONE") ||
+		!strings.Contains(found.Fix, "only if the record still has its claim") {
 		t.Errorf("%+v", found)
 	}
 }

@@ -14,10 +14,12 @@ import (
 
 // Complete fills in the remedy and the line that the special rules have left empty.
 func (a Advice) Complete(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) Advice {
+	// If a rule knows the bug of a loop and names no line, the bug is in its settings or in its calls to the broker.
+	isOutsideRequests := l.OfLoop() && a.Remedy != ""
 	if a.Remedy == "" {
 		a.Remedy = "In general, " + generalRemedy(l, violated) // so that the reader does not take it for a diagnosis
 	}
-	if a.Line == "" {
+	if a.Line == "" && !isOutsideRequests {
 		a.Line = decidingLine(l, m, violated)
 	}
 	return a.withMissingTopic(l)

@@ -31,7 +31,7 @@ func TestLoopFailureShowsItsCause(t *testing.T) {
 		name, steps string
 		says, never []string
 	}{
-		{"pool", slow + quick + commit, []string{overtook, inOrder, "a.go:7", "for offset 3: INSERT INTO views", "may lie elsewhere"}, nil},
+		{"pool", slow + quick + commit, []string{overtook, inOrder, "for offset 3: INSERT INTO views"}, []string{"Start at"}},
 		{"one after the other", loopReads + `m1 delivery=1 w1 statement "SELECT FROM seen → 1 row"; ` + quick + commit, nil, []string{overtook}},
 		{"pool that begins the later message first", quick + fails + commit, []string{overtook, inOrder}, []string{endLoop}},
 		{"pool that commits before it begins the message", quick + commit + fails, []string{overtook, inOrder}, nil},
