@@ -12,31 +12,43 @@ import (
 )
 
 func main() {
+	// A test spends most of its time waiting for leases to end, so both run at once.
+	broken := start("broken", (*table).askThenMark)
+	mended := start("mended", (*table).claimFirst)
+
 	fmt.Print("A handler asks whether the message is done, does its work, and marks the message as done:\n", brokenCode, "\n")
-	if !test("broken", (*table).askThenMark, checker.Violated) {
-		os.Exit(1)
-	}
+	show(<-broken, checker.Violated)
 	fmt.Print("\nNow it claims the message first. A claim ends by itself, because its worker may crash:\n", mendedCode, "\n")
-	if !test("mended", (*table).claimFirst, checker.Pass) {
-		os.Exit(1)
-	}
+	show(<-mended, checker.Pass)
 	fmt.Print("\nTest your own handler: the README shows how.\n")
 }
 
-// test runs the kit against a handler, and reports whether the verdict is the expected one.
-func test(name string, handle func(*table, context.Context, scenarios.Message) error, want checker.Verdict) bool {
+// start runs the kit against a handler in the background.
+func start(name string, handle func(*table, context.Context, scenarios.Message) error) <-chan checker.Report {
 	t := newTable() // all workers share it, like a table in a database
 	h := scenarios.InProcess(func() scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error { return handle(t, ctx, m) }
 	})
 	h.Name = name
-	r, err := scenarios.Explore(context.Background(), h)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "demo:", err)
-		return false
+	result := make(chan checker.Report, 1)
+	go func() {
+		r, err := scenarios.Explore(context.Background(), h)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "demo:", err)
+			os.Exit(1)
+		}
+		result <- r
+	}()
+	return result
+}
+
+// show prints a report, and ends the demo if its verdict is not the expected one.
+func show(r checker.Report, want checker.Verdict) {
+	fmt.Print(r.Explain())
+	if r.Verdict != want {
+		os.Exit(1)
 	}
-	if fmt.Print(r.Explain()); r.Verdict == checker.Pass {
-		fmt.Printf("%d plans, %d deliveries, %d faults: %s.\n", r.Counts.Plans, r.Counts.Operations, r.Counts.Faults, r.Outcome())
+	if r.Verdict == checker.Pass {
+		fmt.Printf("%d deliveries, %d faults: %s.\n", r.Counts.Operations, r.Counts.Faults, r.Outcome())
 	}
-	return r.Verdict == want
 }
