@@ -221,7 +221,7 @@ func runStore(ctx context.Context, t target.Target, c *config.Config, found func
 		return g.Replay(ctx)
 	}
 	g.Found = found
-	activity.Of(ctx).Enter("playing the plans")
+	activity.Of(ctx).Enter("trying the store")
 	totals, err := g.Run(ctx)
 	if err != nil {
 		return checker.Report{}, err

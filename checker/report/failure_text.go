@@ -176,7 +176,7 @@ func (p *printer) remedy(r *Reason, f Finding) {
 	label := indent + "Fix: "
 	if r.Advice != "" {
 		p.paragraph(label, r.Advice)
-		label = indent + "Or:  "
+		label = strings.Repeat(" ", len(label))
 	}
 	ownLines := slices.DeleteFunc(slices.Clone(f.Lines), isOption)
 	if fix, leadsToLine := strings.CutSuffix(f.Fix, ":"); leadsToLine && len(ownLines) == 0 {

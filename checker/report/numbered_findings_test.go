@@ -102,3 +102,27 @@ func TestFailureHasEachFixAndOneRecipe(t *testing.T) {
 		}
 	}
 }
+
+func TestLongRequestIsSpelledOutOnce(t *testing.T) {
+	const history = `effectonce history 1
+store "by hand"
+scenario ""
+seed 0
+epoch 2024-03-01T12:00:00Z
+contract no-record=yes
+capabilities
+op 1 w1/1 begin "orders" "m" now=0s lease=30s call=1 return=2 -> ok claimed
+op 2 w2/2 begin "orders" "m" now=1s lease=30s call=3 return=4 -> ok claimed
+end 2
+`
+	request := "INSERT INTO claims" + strings.Repeat(" column,", 20)
+	reason := report.Reason{
+		Invariant: model.ExclusiveClaim, Operations: []int{1, 2}, WrongOperation: 2,
+		Statements: []report.Statement{{Operation: 1, Text: request + " → INSERT 0 1"}, {Operation: 2, Text: request + " → INSERT 0 0"}},
+	}
+	r := report.Report{Verdict: report.Violated, Reasons: []report.Reason{reason}, History: history}
+	text := strings.Join(strings.Fields(r.Explain()), " ")
+	if strings.Count(text, "INSERT INTO claims") != 1 || !strings.Contains(text, "#2 Begin: the same INSERT as in #1 → INSERT 0 0") {
+		t.Errorf("want the request once, and both replies:\n%s", r.Explain())
+	}
+}

@@ -86,7 +86,7 @@ func factsOfAnswers(h *model.History) []contractFact {
 		set:   func(c *model.Contract) { c.AcceptsMissing = true },
 	}, {
 		fits:  !c.RefusesRepeat && has(isFailedFencedCompletion),
-		means: "a claim may complete only once",
+		means: "a claim ends with its first Complete, even if that call fails",
 		field: "RefusesRepeat",
 		set:   func(c *model.Contract) { c.RefusesRepeat = true },
 	}, {

@@ -33,7 +33,7 @@ capabilities
 		"complete without a record": {`op 1 w1/1 complete "c" "m" now=0s call=1 return=2 -> ok` + "\n",
 			"If Complete may return nil although there is no record, set Contract.AcceptsMissing."},
 		"repeated completion": {begun + complete + `op 3 w1/1 complete-claim "c" "m" claim=#1 now=2s call=5 return=6 -> not-applied refusal=fenced` + "\n",
-			"If a claim may complete only once, set Contract.RefusesRepeat."},
+			"If a claim ends with its first Complete, even if that call fails, set Contract.RefusesRepeat."},
 		"release without a delay": {begun + release + second, "If Release has no delay, set Contract.ReleasesAtOnce."},
 		"release deletes the record": {begun + release + strings.Replace(second, "attempts=2", "attempts=1", 1),
 			"If the store does not count attempts, set Contract.NoAttempts. If Release has no delay, set Contract.ReleasesAtOnce."},

@@ -78,7 +78,7 @@ func TestResultPrintsItsRemedy(t *testing.T) {
 	s := newReadmeModule(t, "memory.go", "memory_test.go")
 	const test = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
 	s.expect(test, 1, "INCONCLUSIVE", "what to do: Run the test without Only")
-	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", "what to do: Run the test with scenarios.Complete()")
+	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", "what to do: Run the test with the option scenarios.Complete()")
 }
 
 // mustPassOrSkip runs the test of a listing. It skips this test if the listing finds no server.

@@ -39,12 +39,14 @@ type storeStory struct {
 	begun  []*model.Operation
 	faults []int              // that a row has named
 	open   []*model.Operation // the claims that were granted, and whose lease has not ended yet
+
+	spelledOut map[string]int // the first call that has sent each long request
 }
 
 // DrawCalls returns the steps of a store's violation as a picture, with one column for each worker. It also returns the violation's
 // sentence without what the picture says, and with the picture's names for the calls.
 func DrawCalls(h *model.History, v *StoreViolation) (picture, sentence string) {
-	s := &storeStory{StoreViolation: v, calls: v.shown(h)}
+	s := &storeStory{StoreViolation: v, calls: v.shown(h), spelledOut: map[string]int{}}
 	s.words = newCallWords(h, s.calls, v.Fields)
 	s.addCalls()
 	var b strings.Builder
@@ -136,8 +138,26 @@ func (s *storeStory) call(id int) *model.Operation {
 
 func (s *storeStory) addStatement(w StoreStatement) {
 	o := s.call(w.Operation)
-	text := s.words.name(o) + ": " + wording.Printable(wording.ShortTo(w.Text, longestStatement/2))
+	text := s.words.name(o) + ": " + wording.Printable(wording.ShortTo(s.withoutRepeat(w), longestStatement/2))
 	s.add(o, row{source: shortSource(w.Source, s.Source), text: text, isEvidence: w.IsEvidence, mustBeShown: w.IsEvidence})
+}
+
+// longRequest takes more than two lines of a worker's column.
+const longRequest = 120
+
+// withoutRepeat spells out a long request only once.
+func (s *storeStory) withoutRepeat(w StoreStatement) string {
+	request, reply, hasReply := strings.Cut(w.Text, " → ")
+	if !hasReply || len(request) <= longRequest {
+		return w.Text
+	}
+	first, isRepeat := s.spelledOut[request]
+	if !isRepeat {
+		s.spelledOut[request] = w.Operation
+		return w.Text
+	}
+	verb, _, _ := strings.Cut(request, " ")
+	return fmt.Sprintf("the same %s as in #%d → %s", verb, first, reply)
 }
 
 func (s *storeStory) addAnswer(o *model.Operation) {

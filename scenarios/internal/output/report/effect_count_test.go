@@ -71,7 +71,7 @@ func TestSummaryOfStoreWithoutCommittedEffect(t *testing.T) {
   two workers race   once
   a worker crashes   once, or again if it crashed before Complete
   CompletesByKey allowed a late worker to complete its successor's message, in 3 of 4 tries
-  checked:     NoLostEffect, ExclusiveClaim, DoneStaysDone and 10 more; gate them with -promised
+  checked:     NoLostEffect, ExclusiveClaim, DoneStaysDone and 10 more; for ci/gate -promised
   not checked: AtMostOneEffect (no Call.ApplyTx in Complete), StaleClaimRefused, SurvivesRestart
   not checked: BalanceKept
   not tested:  your code that calls this store; use scenarios.Idempotent

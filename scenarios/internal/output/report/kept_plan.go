@@ -18,7 +18,7 @@ func Keep(r *checker.Report, c *config.Config) string {
 	case r.Verdict != checker.Violated || r.Plan == "":
 		return ""
 	case len(r.Findings) > 0 && r.Findings[0].Lines != nil && !offersCell(r):
-		return keptLine("no, because this is a known limit that the test may accept")
+		return keptLine("no, because the test may accept this finding")
 	case neverFailedAgain(r):
 		return keptLine("no, because they did not fail again")
 	case c.NotKept != "":

@@ -37,7 +37,7 @@ func shownShortfalls(r *checker.Report) []checker.Shortfall {
 
 // remedyForMissingWork names only the settings that this test lacks.
 func remedyForMissingWork(r *checker.Report, c *config.Config) string {
-	const complete = "with scenarios.Complete(), which takes the time that the work needs"
+	const complete = "with the option scenarios.Complete(), which takes the time that the work needs"
 	const whole = "without Only, Without and Classes"
 	switch {
 	case note.Texts(r, note.Deadline) != nil:

@@ -24,7 +24,7 @@ func TestRemedyIsOneThatTheTestLacks(t *testing.T) {
 		"partial": {
 			onlyStepped,
 			"hand-written plans did not run",
-			"what to do: Run the test with scenarios.Complete(), which takes the time that the work needs, and without Only, Without and Classes.\n",
+			"what to do: Run the test with the option scenarios.Complete(), which takes the time that the work needs, and without Only, Without and Classes.\n",
 		},
 		"demanded": {
 			append(onlyStepped, scenarios.Complete()),

@@ -65,7 +65,7 @@ func checked(r *checker.Report) []string {
 	if r.Completeness == checker.Partial {
 		return []string{line + ", but only in part"}
 	}
-	return []string{line + "; gate them with -promised"}
+	return []string{line + "; for ci/gate -promised"}
 }
 
 // notChecked names each such invariant. Only those about the effect get their reason, because a reader expects them most.

@@ -25,7 +25,7 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 		return
 	}
 	if found.part.In != nil && isSteady && g.needsPart(ctx, b, f, found.part) {
-		found.Needs = "These steps need " + found.part.Name + "."
+		found.Needs = "Without " + found.part.Name + ", these steps pass."
 	}
 	found.Fix = cmp.Or(fixAfterFallback(f), g.fixOfCall(f), g.fixOfInvariant(f))
 }

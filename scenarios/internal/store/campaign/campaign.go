@@ -35,6 +35,7 @@ type Campaign struct {
 	named           []string            // see handwrittenNames
 	budgetEnds      time.Time           // after a finding, only the phases that the table needs go on then; zero: all do
 	earlierFindings int                 // of the test's earlier campaigns
+	announced       []string            // see announce
 
 	started    time.Time
 	runStarted time.Time    // after the probes

@@ -106,7 +106,10 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 	l.timeLeft = limits.unlessComplete(limits.budget)
 	found, ending := findings.GoOn(ctx, l, first)
 	l.found = found
-	r := findings.Report(found, secrets.Hide(ending+unlistedLines(l.assumed, found)))
+	r := findings.Report(found, secrets.Hide(ending))
+	for _, line := range unlistedLines(l.assumed, found) {
+		r.Gaps = append(r.Gaps, "each bug that this line excuses: the run has assumed "+line+" to go on")
+	}
 	explainFallbacks(r.Findings, l.fallbacks)
 	r.Facts, r.Accepted = first.report.Facts, first.report.Accepted // what the test states, and not what the run has assumed
 	r.Assess()
@@ -114,16 +117,13 @@ func (l *laterRuns) report(ctx context.Context, first finding) checker.Report {
 }
 
 // unlistedLines names what the run has assumed for a finding that turned out to have the cause of another one.
-func unlistedLines(assumed []string, found []finding) string {
+func unlistedLines(assumed []string, found []finding) []string {
 	for _, f := range found {
 		assumed = slices.DeleteFunc(assumed, func(line string) bool {
 			return slices.Contains(f.Lines, line) || f.widensLineOf(finding{Finding: checker.Finding{Lines: []string{line}}})
 		})
 	}
-	if len(assumed) == 0 {
-		return ""
-	}
-	return "\nTo go on, the run has assumed the following. Do not add it, because the test would still fail:\n      " + strings.Join(assumed, "\n      ")
+	return assumed
 }
 
 // laterRuns implements [findings.Test]. Each finishes the phases that its table needs. For the others, they
@@ -233,12 +233,16 @@ func (f finding) offers(risk model.Risk) bool {
 	return slices.ContainsFunc(f.Lines, func(line string) bool { return strings.Contains(line, "scenarios."+string(risk)+",") })
 }
 
+// announce names each row once, because several plans can fail for one bug.
 func (g *Campaign) announce(f finding) {
 	what := f.report.Limit
 	if row := f.row(); row.When != "" {
 		what = row.Result + " when " + row.When
 	}
-	g.say("found " + what + "; looking for further bugs")
+	if !slices.Contains(g.announced, what) {
+		g.announced = append(g.announced, what)
+		g.say("found " + what + "; looking for further bugs")
+	}
 }
 
 // say shows a line while the test runs.
@@ -261,12 +265,8 @@ func (g *Campaign) with(t target.Target) *Campaign {
 // apartFromThat takes the rest of its first sentence.
 func (g *Campaign) apartFromThat(ending string) string {
 	text := "Apart from that, the run found nothing" + ending
-	var names []string
-	for _, part := range g.Target.LeftOut {
-		names = append(names, part.Name)
-	}
-	if names != nil {
-		text += " Run the test again after the fixes, because they can uncover bugs that need " + strings.Join(names, ", or ") + "."
+	if g.Target.LeftOut != nil {
+		text += " Run the test again after the fixes, because these bugs can hide others."
 	}
 	return text
 }
@@ -295,7 +295,7 @@ func undecidedRisks(s *checker.Scope) (text string) {
 		text += fmt.Sprintf(needs, model.LateWorker, "Complete names no claim")
 	}
 	if s.LeaseFillsWindow {
-		text += fmt.Sprintf(needs, model.CrashBlocksMessage, "a claim lasts for the whole window")
+		text += fmt.Sprintf(needs, model.CrashBlocksMessage, "a claim lasts for the whole window") + " Or give the claim a shorter lease."
 	}
 	if s.Grows != "" {
 		text += fmt.Sprintf(" A complete pass also needs a Prune that cleans %s.", s.Grows)

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
@@ -65,7 +66,7 @@ func TestRunSaysThatItHasStopped(t *testing.T) {
 }
 
 // The first failure is off by less than a second, so the run assumes a store with whole seconds. It then fails in the same way.
-func TestRunPrintsEachAssumedLine(t *testing.T) {
+func TestReportNamesEachAssumedLine(t *testing.T) {
 	r := handwrittenOnly(t, func() scenarios.Store {
 		s := newTimedKeys()
 		store := locking(mapLease, mapTTL)
@@ -73,7 +74,34 @@ func TestRunPrintsEachAssumedLine(t *testing.T) {
 		store.Complete = func(_ context.Context, c scenarios.Call) error { s.add(c, mapTTL, true); return nil }
 		return store
 	}, goesOn)
-	wantTexts(t, r.Explain(), "NoEarlySteal", "because the test would still fail", "Precision: time.Second")
+	wantTexts(t, r.Explain(), "NoEarlySteal")
+	wantTexts(t, strings.Join(r.Gaps, "\n"), "the run has assumed", "Precision: time.Second")
+}
+
+func TestEachRowIsAnnouncedOnce(t *testing.T) {
+	testlevel.CI(t, "it runs a whole test of a store")
+	var lines []string
+	listens := func(c *config.Config) {
+		c.Progress = func(line string) {
+			if strings.Contains(line, "looking for further bugs") {
+				lines = append(lines, line)
+			}
+		}
+	}
+	handwrittenOnly(t, func() scenarios.Store {
+		s := newTimedKeys()
+		return scenarios.ByClaim[string]{Lease: mapLease, TTL: mapTTL,
+			Begin: func(_ context.Context, c scenarios.Call) (string, bool, error) {
+				return c.Key(), s.add(c, mapLease, false), nil
+			},
+			Complete: func(_ context.Context, c scenarios.Call, _ string) error { s.add(c, mapTTL, true); return nil },
+			Release:  func(_ context.Context, c scenarios.Call, _ string) error { s.add(c, 0, true); return nil },
+		}
+	}, goesOn, listens)
+	distinct := slices.Compact(slices.Sorted(slices.Values(lines)))
+	if len(lines) == 0 || len(distinct) != len(lines) {
+		t.Errorf("want each line once: %q", lines)
+	}
 }
 
 func TestStoreWithoutClaimIsToldSo(t *testing.T) {

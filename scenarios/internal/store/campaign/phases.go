@@ -24,23 +24,23 @@ type phaseName string
 
 // The comments say how much work a phase has if its time suffices. plan_counts.go has the numbers of random plans.
 const (
-	blockedClaim     phaseName = "a blocked message"           // one plan
-	blockingCauses   phaseName = "blocking causes"             // one plan for each cause
-	riskyCalls       phaseName = "the accepted risks"          // one plan for each risk
-	keptPlans        phaseName = "kept plans"                  // each plan in testdata
-	keptRaces        phaseName = "kept races"                  // keptRuns runs of each kept plan that needs luck
-	handwrittenPlans phaseName = "hand-written plans"          // each of them
-	flood            phaseName = "the check for evictions"     // new messages, until the store forgets one
-	pairs            phaseName = "the search of interleavings" // each order of the requests of two calls, up to a bound
-	overtakings      phaseName = "deliveries inside a call"    // a rival's delivery in each gap of each call
-	lockWaits        phaseName = "a lock wait"                 // one measurement
-	timeZones        phaseName = "time zones"                  // a few plans in each of two zones
-	stepped          phaseName = "stepped plans"               // Plans random plans
-	concurrent       phaseName = "concurrent plans"            // a fifth as many
-	chaos            phaseName = "chaos"                       // a fifth as many, and one for each class even if the time is over
-	serverChaos      phaseName = "server faults"               // the same for the classes that break the server, with fewer plans
-	lockstep         phaseName = "forced races"                // each pair and overtaking, until it has overlapped often enough
-	topUp            phaseName = "further random plans"        // random plans, until the pass is complete or they stop helping
+	blockedClaim     phaseName = "a blocked message"             // one plan
+	blockingCauses   phaseName = "other ways to block a message" // one plan for each cause
+	riskyCalls       phaseName = "the accepted risks"            // one plan for each risk
+	keptPlans        phaseName = "saved steps"                   // each plan in testdata
+	keptRaces        phaseName = "saved races"                   // keptRuns runs of each kept plan that needs luck
+	handwrittenPlans phaseName = "common bugs"                   // each hand-written plan
+	flood            phaseName = "the check for evictions"       // new messages, until the store forgets one
+	pairs            phaseName = "each order of requests"        // each order of the requests of two calls, up to a bound
+	overtakings      phaseName = "deliveries inside a call"      // a rival's delivery in each gap of each call
+	lockWaits        phaseName = "a lock wait"                   // one measurement
+	timeZones        phaseName = "time zones"                    // a few plans in each of two zones
+	stepped          phaseName = "random calls"                  // Plans random plans
+	concurrent       phaseName = "random calls at once"          // a fifth as many
+	chaos            phaseName = "network faults"                // a fifth as many, and one for each class even if the time is over
+	serverChaos      phaseName = "server faults"                 // the same for the classes that break the server, with fewer plans
+	lockstep         phaseName = "forced races"                  // each pair and overtaking, until it has overlapped often enough
+	topUp            phaseName = "further random calls"          // random plans, until the pass is complete or they stop helping
 )
 
 // isNeededForTable is false for the random plans that no row waits for.
