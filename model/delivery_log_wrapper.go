@@ -8,6 +8,7 @@ const (
 	// UnusualKey says that some stores confuse the message's key with another one. The wrapper may refuse such a key.
 	UnusualKey DeliveryStep = "unusual-key"
 	// OfMiddleware says that the wrapper is an Idempotency-Key middleware, and that each delivery is a client's request.
+	// Detail is [InSameProcess] if one server receives all requests.
 	OfMiddleware DeliveryStep = "of-middleware"
 	// KeyReplaced says that the middleware has replayed a failure, so that the client goes on with a new key.
 	KeyReplaced DeliveryStep = "key-replaced"

@@ -70,9 +70,10 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 		return Shows("The client gave up, and the response was not saved.").So("Save it with context.WithoutCancel.").At(save), true
 	case a.Has(model.StandsBefore) && a.isClean() && lacksSave:
 		return Shows("The endpoint was slow, and its response was not saved.").So("Start the timeout of the save after the endpoint has returned.").At(save), true
-	case isPlainDuplicate && !isInMemory:
+	case isPlainDuplicate && (!isInMemory || hasOneServer(m.Facts.Log)):
 		return Shows("The first request has succeeded, and left no record that its duplicate found.").
-			So("Save each 2xx under a key that is the same for a duplicate. A response without WriteHeader has the status 200.").
+			So("Save each 2xx, also one without a body, under a key that is the same for a duplicate. " +
+				"A response without WriteHeader has the status 200.").
 			At(messagelog.Last(a.Changes(0, messagelog.Never))), true
 	case isInMemory && m.Facts.Crashes() != nil:
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
@@ -81,6 +82,12 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 			So("Remember each key in a store that all servers share. If your service never runs twice, add the option scenarios.OneInstance."), true
 	}
 	return Advice{}, false
+}
+
+func hasOneServer(l *model.DeliveryLog) bool {
+	return slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
+		return e.What == model.OfMiddleware && e.Detail == model.InSameProcess
+	})
 }
 
 func remedyOfMiddleware(l *model.DeliveryLog, violated model.InvariantID) string {

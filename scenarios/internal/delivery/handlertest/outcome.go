@@ -102,7 +102,11 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 		x.logForAll(model.SharesMemory, "")
 	}
 	if s.http.isMiddleware.Load() {
-		x.logForAll(model.OfMiddleware, "")
+		servers := ""
+		if s.workers.isOneProcess {
+			servers = model.InSameProcess
+		}
+		x.logForAll(model.OfMiddleware, servers)
 	}
 	if x.happened(0, model.WindowOver) {
 		x.logForAll(model.ResultsShared, "")

@@ -53,8 +53,9 @@ func countOfFindings(r *checker.Report) string {
 	if r.Verdict != checker.Violated {
 		return fmt.Sprintf("%s: %s, seed %d", r.Store, r.Verdict, r.Seed)
 	}
-	confirmed, own := 0, 0
+	var all, confirmed, own int
 	for _, f := range r.NumberedFindings() {
+		all = f.Number
 		if f.Result != checker.RowPartial {
 			confirmed = f.Number
 		}
@@ -62,7 +63,11 @@ func countOfFindings(r *checker.Report) string {
 			own = f.Number
 		}
 	}
-	text := fmt.Sprintf("%s: %s, seed %d", r.Store, counted(confirmed, "finding"), r.Seed)
+	count := counted(confirmed, "finding")
+	if all > confirmed {
+		count += fmt.Sprintf(" and %d not confirmed", all-confirmed)
+	}
+	text := fmt.Sprintf("%s: %s, seed %d", r.Store, count, r.Seed)
 	if confirmed > 1 {
 		text += fmt.Sprintf("; the command below repeats finding %d", own)
 	}

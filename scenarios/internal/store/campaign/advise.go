@@ -69,8 +69,8 @@ const (
 		"A release, an expiry and a duplicate must leave no second place behind."
 
 	// A token that only unlocks looks the same as a forgotten condition, so only the user can choose.
-	fixOfStaleCompletion = `Let Complete write DONE only if the record still has its claim, and return an error otherwise.
-  If your claim is not meant to fence, keep it in a map of each store, replace Complete by CompleteByKey, and accept the risk:
+	fixOfStaleCompletion = `Store a new token with each claim. Let Complete write DONE only if the record still has that token, and return an error otherwise.
+  If your design has no such token, keep the claim in a map beside the store, replace Complete by CompleteByKey, and accept the risk:
       claims.Store(c.Key(), claim) // in Begin, if granted; claims is a sync.Map
       claim, _ := claims.Load(c.Key()) // in CompleteByKey; claim may be nil
       scenarios.Accept(scenarios.LateWorker, "why that is so")`
@@ -119,7 +119,8 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 	case model.ExclusiveClaim:
 		return "Check the record and write the claim in one atomic step. Let no other call remove or replace a live claim."
 	case model.NoEarlySteal:
-		return "Keep a claim for its whole lease. Check the lease's unit and clock, and each call that changes it." + g.orPrecision()
+		return "Write a claim with each grant, and let no other call end it before its lease does. " +
+			"If the steps show no such call, check the lease's unit and clock." + g.orPrecision()
 	case model.TakeoverAfterExpiry:
 		return "Grant a message once its claim has expired or was released. Check the lease's unit and clock, " +
 			"and write a claim together with its end." + g.orPrecision() + g.orHiddenTime()
