@@ -70,7 +70,7 @@ const (
 
 	// A token that only unlocks looks the same as a forgotten condition, so only the user can choose.
 	fixOfStaleCompletion = `Store a new token with each claim. Let Complete write DONE only if the record still has that token, and return an error otherwise.
-  If your design has no such token, keep the claim in a map beside the store, replace Complete by CompleteByKey, and accept the risk:
+  If your design has no such token, keep the claim in a map of each store instance, replace Complete by CompleteByKey, and accept the risk:
       claims.Store(c.Key(), claim) // in Begin, if granted; claims is a sync.Map
       claim, _ := claims.Load(c.Key()) // in CompleteByKey; claim may be nil
       scenarios.Accept(scenarios.LateWorker, "why that is so")`
