@@ -41,9 +41,24 @@ func causeOf(tries []lateTry) Result {
 	return BusyMachine
 }
 
-// standsAtSameSteps compares the fastest time of each step. Load delays all steps, or other ones in each try. A wait of the code is
-// always at the same step, is far longer than a usual step, and takes much of the run.
+// standsAtSameSteps lets no single try decide. If a load begins or ends within a try, that try has some fast steps. Beside those,
+// the remaining steps would look like a wait of the code.
 func standsAtSameSteps(tries []lateTry) bool {
+	if len(tries) < 2 {
+		return false
+	}
+	for i := range tries {
+		others := slices.Concat(tries[:i], tries[i+1:])
+		if !shareLongSteps(others) {
+			return false
+		}
+	}
+	return true
+}
+
+// shareLongSteps compares the fastest time of each step. Load delays all steps, or other ones in each try. A wait of the code is
+// always at the same step, is far longer than a usual step, and takes much of the run.
+func shareLongSteps(tries []lateTry) bool {
 	fastest := slices.Clone(tries[0].Steps)
 	fastestRun := sum(fastest)
 	for _, t := range tries[1:] {

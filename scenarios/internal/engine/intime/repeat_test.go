@@ -43,6 +43,20 @@ func crawlsIfBusy(try int, isBusy bool) Try {
 	return Try{}
 }
 
+func loadBeginsInFirstTry(try int, isBusy bool) Try {
+	if try == 1 {
+		return lateWith(1, 1, 1, 90, 30)
+	}
+	return crawlsIfBusy(try, isBusy)
+}
+
+func loadEndsInLastTry(try int, isBusy bool) Try {
+	if try == mostTries {
+		return lateWith(90, 30, 1, 1, 1)
+	}
+	return crawls(try, isBusy)
+}
+
 func TestCauseOfLateRuns(t *testing.T) {
 	const never, always = 0, time.Hour
 	for name, c := range map[string]struct {
@@ -56,6 +70,8 @@ func TestCauseOfLateRuns(t *testing.T) {
 		"the load ends":                   {crawlsIfBusy, patience / 2, InTime, triesBeforeWait + 1, patience / 2},
 		"the load stays":                  {crawlsIfBusy, always, BusyMachine, mostTries, patience},
 		"the load hits any step":          {stallsAnywhere, always, BusyMachine, mostTries, patience},
+		"the load begins within a try":    {loadBeginsInFirstTry, patience / 2, InTime, triesBeforeWait + 1, patience / 2},
+		"the load ends within a try":      {loadEndsInLastTry, always, BusyMachine, mostTries, patience},
 		"a call blocks":                   {blocks, never, CodeWaits, mostTries, 0},
 		"a call blocks under load":        {blocks, always, CodeWaits, mostTries, 0},
 		"slow calls block under load":     {blocksTwiceFarAway, always, CodeWaits, mostTries, 0},

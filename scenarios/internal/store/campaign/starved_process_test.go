@@ -60,6 +60,9 @@ func TestRightStoreIsCompleteAfterStarvation(t *testing.T) {
 	if r.Verdict != checker.Pass || r.Completeness != checker.Complete {
 		t.Errorf("want a complete pass, got %s", r.Explain())
 	}
+	if strings.Contains(strings.Join(r.Gaps, "\n"), "some races") {
+		t.Errorf("the store never waits, but the pass has left races out: %q", r.Gaps)
+	}
 }
 
 func TestLastingStarvationIsDoubt(t *testing.T) {
