@@ -57,6 +57,7 @@ func Report[F Finding](found []F, ending string) checker.Report {
 	found = slices.SortedStableFunc(slices.Values(found), func(a, b F) int { return cmp.Compare(rank(a), rank(b)) })
 	_, report := found[0].Parts()
 	report.AfterFindings = ending
+	report.Findings = nil // a later run may have listed its own finding
 	for i, f := range found {
 		finding, own := f.Parts()
 		if i > 0 { // the report itself shows the steps of the first one

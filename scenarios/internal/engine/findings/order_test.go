@@ -26,3 +26,19 @@ func TestRepeatableFindingLeads(t *testing.T) {
 		}
 	}
 }
+
+// listsItself comes from a run that has numbered its only finding.
+type listsItself struct{}
+
+func (listsItself) Parts() (checker.Finding, checker.Report) {
+	return checker.Finding{}, checker.Report{Verdict: checker.Violated, Findings: []checker.Finding{{}}}
+}
+
+func (listsItself) WhyLast() string { return "" }
+
+func TestEachFindingIsListedOnce(t *testing.T) {
+	r := Report([]listsItself{{}, {}}, "")
+	if len(r.Findings) != 2 {
+		t.Errorf("%d findings are listed, want 2", len(r.Findings))
+	}
+}
