@@ -42,6 +42,8 @@ type Report struct {
 	Table Table `json:"table,omitempty"`
 	// Accepted lists the risks that the test accepts.
 	Accepted []AcceptedRisk `json:"accepted,omitempty"`
+	// Stated lists the lines of the test that turn off a default check.
+	Stated []StatedFact `json:"stated,omitempty"`
 	// Completeness and Shortfalls are what [Report.Assess] makes of Scope and of the counts below.
 	Completeness Completeness `json:"completeness,omitempty"`
 	Shortfalls   []Shortfall  `json:"shortfalls,omitempty"`
