@@ -35,6 +35,8 @@ type Data struct {
 	// Table returns the rows of a table that Checksums names, and none for another name. On a server without tables, the
 	// empty name returns the stored texts in which Age moves no time.
 	Table func(ctx context.Context, namespace, name string) (Rows, error)
+	// Quote writes one part of such a name for a Query.
+	Quote func(identifier string) string
 	// SetTimeZone gives new sessions a zone such as "+09:00", as the server's default would. The empty offset undoes that. It
 	// returns [errors.ErrUnsupported] if the DSN or the schema names a zone.
 	SetTimeZone func(ctx context.Context, namespace, offset string) error

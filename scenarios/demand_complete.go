@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
 // noteCause names the reason outside the run for which work is missing.
@@ -24,16 +25,11 @@ func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
 	}
 }
 
-// demandComplete makes a partial pass inconclusive if the test asks for that.
+// demandComplete makes a partial pass inconclusive, unless the test allows each of its shortfalls.
 func demandComplete(c *config.Config, r *checker.Report) {
-	if !c.Complete || r.Completeness != checker.Partial {
+	failing := report.FailingShortfalls(r, c)
+	if len(failing) == 0 {
 		return
-	}
-	if c.Shard.Of > 0 {
-		return // a shard has only a part of the work, so the gate judges the sum
-	}
-	if c.Plan != "" {
-		return // a replay is about one plan
 	}
 	if !r.OfHandler() && r.Plan != "" {
 		return // a doubtful plan has ended the run, and Limit says why
@@ -43,16 +39,13 @@ func demandComplete(c *config.Config, r *checker.Report) {
 		parts = append(parts, r.Limit)
 	}
 	cause := note.Texts(r, note.Cause)
-	for _, s := range r.Shortfalls {
+	for _, s := range failing {
 		if r.KindOf(s) != checker.WorkMissing || cause == nil { // the cause stands for all of the missing work
 			parts = append(parts, s.What)
 		}
 	}
 	parts = append(parts, cause...)
-	if c.CutsWork() {
-		parts = append(parts, "EFFECTONCE_COMPLETE=0 lifts the demand")
-	}
 	r.Verdict = checker.Inconclusive
 	r.OnlyMissed = false
-	r.Limit = note.Add(r, note.Demanded, "the test demands a complete pass, but "+strings.Join(parts, "; "))
+	r.Limit = note.Add(r, note.Demanded, "the pass is not complete, because "+strings.Join(parts, "; "))
 }

@@ -110,6 +110,7 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 		r.KeepEvidence(&seen)
 	}
 	err = addProgress(ctx, meter, &r, err)
+	r.Stated = append(c.Stated(), r.Stated...)
 	hideSecrets(&r)
 	noteCause(ctx, c, &r)
 	demandComplete(c, &r)

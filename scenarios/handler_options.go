@@ -9,6 +9,8 @@ import (
 // IDs gives messages ids in your own format instead of UUIDs. n is new for each message, and fits into 32 bits:
 //
 //	scenarios.IDs(func(n int64) string { return fmt.Sprint("evt_", n) })
+//
+// The kit then sends no unusual key, such as one that names the record of another key.
 func IDs(id func(n int64) string) Option { return func(c *config.Config) { c.MessageID = id } }
 
 // Body gives messages your own body, in any encoding. It runs once for each message. Take all that differs between messages from
@@ -20,9 +22,15 @@ func Body(body func(Message) []byte) Option { return func(c *config.Config) { c.
 func ResendsEvents() Option { return func(c *config.Config) { c.ResendsEvents = true } }
 
 // OnlyFirstChanges names watches that a customer's second message leaves unchanged on purpose, such as a status that is set once.
-// Without it the pass is partial, because code that takes a new message for a duplicate looks the same.
+// Without it the test asks, because code that takes a new message for a duplicate looks the same.
 func OnlyFirstChanges(watches ...string) Option {
 	return func(c *config.Config) { c.OnlyFirstChanges = append(c.OnlyFirstChanges, watches...) }
+}
+
+// LogsDeliveries names tables that get a row for each delivery on purpose, such as an audit log. Without it, the test asks about a
+// row that a repeat adds and no watch shows, because that row may be a second effect.
+func LogsDeliveries(tables ...string) Option {
+	return func(c *config.Config) { c.LogsDeliveries = append(c.LogsDeliveries, tables...) }
 }
 
 // Events lists several events about one thing, such as "created", "paid" and "refunded", or a checkout call and its webhook. Each has an
@@ -65,7 +73,7 @@ func DeferredWork(within time.Duration) Option {
 }
 
 // RedeliveryWindow is how long your broker or sender may repeat a message. A handler or loop that forgets a message earlier is
-// DOUBLED. The kit ages the test's data instead of waiting.
+// DOUBLED. The kit ages the test's data instead of waiting. Without this option, the test asks about a dedup window below an hour.
 //
 // Your code may take a timestamp from the message's body, and store it in a text column or in the name of a key. Ageing does not
 // move that timestamp. If your dedup window counts from it, the kit misses that the window is too short.
@@ -73,23 +81,30 @@ func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }
 
-// RenewsClaims says that a live worker renews its claim. A repeated effect then fails the test even if the work took longer
-// than the lease. With a lease of at most 5 s, the server also fails one renewal. The heartbeat must then go on, or cancel the work.
+// RenewsClaims says that a live worker renews its claim. With a lease of at most 5 s, the test of a handler notices that by itself.
+// A repeated effect then fails the test even if the work took longer than the lease. With such a short lease, the server also fails
+// one renewal. The heartbeat must then go on, or cancel the work.
 //
 // Heartbeats need real time, so give your code a short lease:
-//   - The kit delays a heartbeat only if the lease is [Lease], or at most 5 s with this option.
+//   - The kit delays a heartbeat only if the lease is at most 5 s.
 //   - It finds a heartbeat that outlives its failed delivery only if the lease is at most 5 s, or 40 s with this option.
 func RenewsClaims() Option { return func(c *config.Config) { c.RenewsClaims = true } }
 
-// RecoversPanics says that your program survives a panic in the effect, as net/http does. The same process must then handle the
-// message again. Without this option a panic runs the deferred functions and ends the worker.
-//
-// In a loop, the test binary ends if the goroutine of the effect does not recover. A call to a provider panics only if it goes
-// through the provider's Transport.
+// DiesOnPanic says that a panic in the effect ends the process of a handler, after its deferred functions. Without this option the
+// process survives, as under net/http, and must handle the message again. A call to a provider panics only if it goes through the
+// provider's Transport.
+func DiesOnPanic() Option { return func(c *config.Config) { c.DiesOnPanic = true } }
+
+// RecoversPanics says that your program survives a panic in the effect. A loop meets a panic only with this option, because the test
+// binary ends if the goroutine of the effect does not recover. For a handler, it is the opposite of [DiesOnPanic], and a pass
+// is then partial if the effect cannot panic.
 func RecoversPanics() Option { return func(c *config.Config) { c.RecoversPanics = true } }
 
-// SharedHandler says that your program runs deliveries at once through one handler and one pool. Without this option each worker
-// stands for a process that handles one message at a time.
+// OneAtATime says that each process of your service handles one message at a time. Without this option, two deliveries also run at
+// once through one handler and one pool.
+func OneAtATime() Option { return func(c *config.Config) { c.OneAtATime = true } }
+
+// SharedHandler is the opposite of [OneAtATime], and the default.
 func SharedHandler() Option { return func(c *config.Config) { c.SharedHandler = true } }
 
 // OneInstance says that your service never runs twice at the same time. All workers then share one handler, which may lock in

@@ -26,8 +26,10 @@ import (
 //   - If the middleware keeps only a 200, or only a 201, the endpoint answers with that status.
 //   - If the middleware replays a 500, the client goes on with a new key.
 //
-// An effect may repeat if the save of its response meets a crash or a fault of the store, or comes after the lease. The test
-// implies [RecoversPanics] and [SharedHandler], as net/http does. For an endpoint with dedup code of its own, use [Webhook].
+// An effect may repeat if the save of its response meets a crash or a fault of the store, or comes after the lease.
+//
+// Two users with one key must be kept apart, unless the test has [OneUser]. They differ in the header Authorization. If your code reads
+// the user elsewhere, copy it there in an edit function. For an endpoint with dedup code of its own, use [Webhook].
 func Middleware(mount func(endpoint http.Handler) http.Handler, edit ...func(*http.Request)) Handler {
 	return handlertest.Middleware(mount, edit)
 }
@@ -43,9 +45,12 @@ const (
 )
 
 // KeepsApart says that a [Middleware] tells such requests apart, although they have the same key. The second one must run, or get
-// a status other than 2xx. Without this option, the result only says what happened to it.
+// a status other than 2xx. That is the default for OtherUser. For the others, a test without this option only says what happened.
 //
 // The other routes are /refunds, /payments/1/refunds and /payments/2/refunds.
 func KeepsApart(differences ...Difference) Option {
 	return func(c *config.Config) { c.KeptApart = append(c.KeptApart, differences...) }
 }
+
+// OneUser says that all callers of a [Middleware] may see each other's responses, as in a service with one client.
+func OneUser() Option { return func(c *config.Config) { c.OneUser = true } }

@@ -22,23 +22,20 @@ func Seed(seed uint64) Option {
 // Budget sizes a test; the default is 10 seconds, and -short halves it. A store spends it on random plans. A handler, a loop or
 // a relay gives its random plans a part of it. The handwritten plans, the search of schedules and shrinking can take longer.
 //
-// Without this option, a test may go on for some minutes to become [Complete].
+// A test with a Budget, Plans, a Duration, -short or a shard is sized: it may pass with a part of its work. A very slow store
+// then stops within two budgets. If too little has happened by then, the run is inconclusive, and names the budget that it needs.
 //
-// A store spends the budget on random plans. By default, each required part of the run may also take up to three minutes. The
-// store does not get that extra time if you set Budget, Plans, Duration, -short or a shard. A very slow store stops within two
-// budgets. If too little has happened by then, the run is inconclusive, and names the budget that it needs.
-//
-// A handler, loop or relay spends up to a quarter of the budget on random plans. By default it goes on until 20 plans have run,
-// for at most one budget. With jobs or processes, it gets at least two minutes for them. If one plan would wait longer than
-// that quarter, such as for a lease in real time, random plans run only with Plans, Duration or Complete().
+// A handler, loop or relay spends up to a quarter of the budget on random plans. If one plan would wait longer than that quarter,
+// such as for a lease in real time, a sized test runs them only with Plans, Duration or [Complete].
 //
 // The search has 40 s to reach one preemption with one fault. If you set a Budget below 10 s or above 40 s, that budget is the
 // limit instead. If leases pass in real time, the limit is always the budget. The search gets three times as long if the test
 // has background jobs, if each crash needs a new process, or on Postgres without reused backends.
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
 
-// Complete demands a complete pass. The run then tries all that the kit requires, so a busy machine
-// checks what an idle one does. Only the deadline of go test or of the context ends it early. A partial pass is inconclusive.
+// Complete demands a complete pass also of a run that [Budget], [Plans], [Duration] or -short has sized. Any other test demands it
+// anyway. The run then tries all that the kit requires, so a busy machine checks what an idle one does. Only the deadline of go test
+// or of the context ends it early.
 //
 // A shard and the replay of one plan stay green, because they do only a part of the work. The gate judges the sum of the
 // shards.
@@ -60,7 +57,11 @@ func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudge
 //   - in a large database, a bug that depends on the order of rows, on MariaDB's TRUNCATE, or on a time that only Cleanup or
 //     WatchFunc reads
 //   - code that fails without a custom Postgres setting which only a trigger makes
-func Complete() Option { return func(c *config.Config) { c.Complete = true } }
+func Complete() Option { return func(c *config.Config) { c.DemandComplete(true) } }
+
+// AllowPartial lets a test pass although work is missing, or a question is open. Use it only if the failure names no other line.
+// The gate refuses such a pass, unless it has -complete=false.
+func AllowPartial() Option { return func(c *config.Config) { c.DemandComplete(false) } }
 
 // Duration runs plans of all tiers again and again for this time, for example in a nightly job. It replaces Budget and
 // Plans. [Test] shortens it if it does not fit into go test's timeout.

@@ -261,13 +261,10 @@ func (p *printer) acceptLines(findings []NumberedFinding, isOfHandler bool) {
 			}
 		}
 	}
-	if options != nil {
-		p.line("\nIf your design gives that up on purpose, add to scenarios.Test:")
-	}
-	for _, option := range options {
-		numbers := numbersOf(findings, func(f Finding) bool { return slices.Contains(f.Lines, option) })
-		p.line(fmt.Sprintf("    %s, // %s", wording.Printable(option), numbers))
-	}
+	facts := slices.DeleteFunc(slices.Clone(options), isAcceptance)
+	risks := slices.DeleteFunc(slices.Clone(options), func(option string) bool { return !isAcceptance(option) })
+	p.options("If that cannot happen in your service, add to scenarios.Test:", facts, findings)
+	p.options("If your design gives that up on purpose, add to scenarios.Test:", risks, findings)
 
 	needsFix := func(f Finding) bool { return f.When != "" && f.Result != RowPartial && f.Lines == nil }
 	if numbers := numbersOf(findings, needsFix); numbers != "" && options != nil {
@@ -277,5 +274,19 @@ func (p *printer) acceptLines(findings []NumberedFinding, isOfHandler bool) {
 	if isOfHandler && numbersOf(findings, isRepeat) != "" {
 		p.WriteByte('\n')
 		p.paragraph("", "If your effect may repeat anyway, state scenarios.AtLeastOnce(). That gives up each check for a second effect.")
+	}
+}
+
+// isAcceptance tells an option that accepts a harm from one that states a [ServiceFact].
+func isAcceptance(option string) bool { return strings.HasPrefix(option, "scenarios.Accept(") }
+
+// options writes each option with the numbers of its findings.
+func (p *printer) options(heading string, options []string, findings []NumberedFinding) {
+	if len(options) > 0 {
+		p.line("\n" + heading)
+	}
+	for _, option := range options {
+		numbers := numbersOf(findings, func(f Finding) bool { return slices.Contains(f.Lines, option) })
+		p.line(fmt.Sprintf("    %s, // %s", wording.Printable(option), numbers))
 	}
 }

@@ -129,6 +129,8 @@ func (d *databases) table(ctx context.Context, namespace, name string) (adapters
 	return d.query(ctx, namespace, "SELECT * FROM "+readable[at], "")
 }
 
+func quote(identifier string) string { return pgx.Identifier{identifier}.Sanitize() }
+
 // update ages a table. It moves all times of a row at once, because a constraint may compare them.
 type update struct {
 	table  // with the columns that can hold a time

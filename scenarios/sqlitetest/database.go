@@ -97,6 +97,7 @@ func (all *files) database(server adapters.StoreServer, connect func(alive conte
 			Respell:   respell,
 			Checksums: all.checksums,
 			Table:     all.table,
+			Quote:     quote,
 			Blockers: func(_ context.Context, namespace string, session uint32) ([]uint32, error) {
 				return all.Get(namespace).Blockers(session), nil
 			},

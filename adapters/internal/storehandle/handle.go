@@ -74,6 +74,9 @@ func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps
 	return has, h.functions.Lease, h.observed.Gaps, h.observed.Grows
 }
 
+// StatedContract is the field Contract of the store, as the test has written it.
+func (h *handle) StatedContract() model.Contract { return h.functions.Contract }
+
 // Ages reports whether plans make the data older instead of waiting, and whether that also ends the leases.
 func (h *handle) Ages() (data, leases bool) { return h.observed.Ages, h.observed.AgesLeases }
 

@@ -106,6 +106,6 @@ func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.In
 
 // OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.
 func OnUnusualKey(a Advice) Advice {
-	return a.So("Store each key byte for byte, in a column with a binary collation, or refuse it with an error before the work. " +
-		"If your callers never send such keys, state their format with scenarios.IDs.")
+	return a.So("Store each key byte for byte, in a column with a binary collation, and give each kind of record in Redis a prefix " +
+		"of its own. Or refuse such a key with an error before the work.")
 }

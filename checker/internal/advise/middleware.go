@@ -89,7 +89,7 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
 	case isPlainDuplicate && a.Worker != b.Worker && b.Events[0].Detail != model.InSameProcess:
 		return Shows("The duplicate came to another worker, which did not know the key.").
-			So("Remember each key in a store that all servers share. If your service never runs twice, add the option scenarios.OneInstance."), true
+			So("Remember each key in a store that all servers share."), true
 	}
 	return Advice{}, false
 }

@@ -30,7 +30,9 @@ type Config struct {
 	Duration time.Duration // of a long run; 0: the run ends by its Budget
 	Plans    int           // of each tier; 0: the default
 	Short    bool          // half of Budget and Plans
-	Complete bool          // the least work is done however long it takes, and a partial pass is inconclusive
+	Complete bool          // the least work is done however long it takes, and missing work fails the test
+
+	AllowsPartial bool // neither missing work nor an open question fails the test
 
 	Compared      *Compared // nil: this is a test of a user
 	NoRandomPlans bool      // of a handler or a loop
@@ -83,7 +85,8 @@ type Config struct {
 	MessageBody                                                             func(adapters.Message) []byte
 	DeferredWork, RedeliveryWindow                                          time.Duration
 	ResendsEvents, RenewsClaims, RecoversPanics, SharedHandler, OneInstance bool
-	OnlyFirstChanges, Events                                                []string
+	OneAtATime, DiesOnPanic, OneUser                                        bool
+	OnlyFirstChanges, Events, LogsDeliveries                                []string
 	Expected                                                                map[string][]string // rows, by watch
 	KeptApart                                                               []Difference
 
@@ -111,6 +114,9 @@ func New(options []Option, short bool) (*Config, error) {
 		if value := os.Getenv(envPrefix + s.Name); value != "" {
 			s.Set(c, value)
 		}
+	}
+	if !c.AllowsPartial && !c.limitsWork() {
+		c.Complete = true
 	}
 	c.takeRapidSeed()
 	c.refuseUnknown(os.Environ())

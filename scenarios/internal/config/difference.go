@@ -15,6 +15,14 @@ const (
 	OtherUser  Difference = "user"
 )
 
+// KeepsApart reports whether a middleware has to tell such requests apart.
+func (c *Config) KeepsApart(d Difference) bool {
+	if d == OtherUser {
+		return !c.OneUser
+	}
+	return slices.Contains(c.KeptApart, d)
+}
+
 func (c *Config) checkKeptApart() error {
 	for _, difference := range c.KeptApart {
 		if !slices.Contains([]Difference{OtherBody, OtherRoute, OtherUser}, difference) {

@@ -36,7 +36,7 @@ func Settings() []Setting {
 		{"BUDGET", "the time of one test, such as 10s", func(c *Config, v string) { c.parseDuration("BUDGET", v, c.SetBudget) }},
 		{"DURATION", "a long run: plans of all tiers for this time, such as 10m, with a line of progress every ten seconds (a CI log shows it with -v)",
 			func(c *Config, v string) { c.parseDuration("DURATION", v, c.SetDuration) }},
-		{"COMPLETE", "1 demands a complete pass, and 0 lifts the demand", (*Config).setComplete},
+		{"COMPLETE", "1 demands a complete pass also of a sized run, and 0 allows a partial one", (*Config).setComplete},
 		{"ONLY", "the tiers to run, such as chaos or stepped,concurrent", func(c *Config, v string) {
 			c.Only, c.Without = nil, nil
 			for _, t := range strings.Split(v, ",") {

@@ -31,7 +31,7 @@ type option struct {
 	gapIsMoot bool        // other options make that gap irrelevant
 }
 
-func (c *Config) options() []option {
+func (c *Config) options(entry plan.Tier) []option {
 	of := func(entries ...plan.Tier) []plan.Tier { return entries }
 	consumers := of(handler, loop)
 	return []option{
@@ -45,12 +45,16 @@ func (c *Config) options() []option {
 		{name: "Body", isSet: c.MessageBody != nil, of: consumers},
 		{name: "OnlyFirstChanges", isSet: len(c.OnlyFirstChanges) > 0, of: consumers},
 		{name: "DeferredWork", isSet: c.DeferredWork > 0, of: consumers},
-		{name: "RecoversPanics", isSet: c.RecoversPanics, of: consumers, gap: "a caller that recovers from panics"},
+		{name: "RecoversPanics", isSet: c.RecoversPanics, of: consumers, gap: "a loop that recovers from panics", gapIsMoot: entry == handler},
+		{name: "DiesOnPanic", isSet: c.DiesOnPanic, of: of(handler)},
+		{name: "LogsDeliveries", isSet: c.LogsDeliveries != nil, of: consumers},
 		{name: "Events", isSet: c.Events != nil, of: of(handler), hint: "test the loop's handler with it"},
 		{name: "Expect", isSet: c.Expected != nil, of: of(handler)},
 		{name: "KeepsApart", isSet: c.KeptApart != nil, of: of(handler)},
 		{name: "OneInstance", isSet: c.OneInstance, of: of(handler)},
-		{name: "SharedHandler", isSet: c.SharedHandler, of: of(handler), gap: "deliveries at once through one handler and one pool"},
+		{name: "SharedHandler", isSet: c.SharedHandler, of: of(handler)},
+		{name: "OneAtATime", isSet: c.OneAtATime, of: of(handler)},
+		{name: "OneUser", isSet: c.OneUser, of: of(handler)},
 		{name: "RedeliveryWindow", isSet: c.RedeliveryWindow > 0, of: consumers, gapIsMoot: c.MayRepeat,
 			gap: "that records last as long as duplicates can come"},
 		{name: "RenewsClaims", isSet: c.RenewsClaims, of: consumers, gapIsMoot: c.MayRepeat,
@@ -80,7 +84,7 @@ func entryNames(entries ...plan.Tier) string {
 
 // CheckOptions refuses an option of another entry. Otherwise the user would believe that it works.
 func (c *Config) CheckOptions(entry plan.Tier) error {
-	for _, o := range c.options() {
+	for _, o := range c.options(entry) {
 		if !o.isSet || slices.Contains(o.of, entry) || slices.Contains(o.ignoredBy, entry) {
 			continue
 		}
@@ -90,7 +94,7 @@ func (c *Config) CheckOptions(entry plan.Tier) error {
 		}
 		return fmt.Errorf("the option %s is for %s, and this test is of %s%s", o.name, entryNames(o.of...), entryNames(entry), hint)
 	}
-	return cmp.Or(c.checkEvents(), c.checkKeptApart(), c.checkAccepted(entry))
+	return cmp.Or(c.checkOpposites(), c.checkEvents(), c.checkKeptApart(), c.checkAccepted(entry))
 }
 
 // The limits of the option Events.
@@ -135,7 +139,7 @@ func (c *Config) CheckScenesRun(entry plan.Tier) error {
 
 // IdleOptions returns a note for each option that is set and has no effect on an entry.
 func (c *Config) IdleOptions(entry plan.Tier) (notes []string) {
-	for _, o := range c.options() {
+	for _, o := range c.options(entry) {
 		if o.isSet && !slices.Contains(o.of, entry) {
 			notes = append(notes, fmt.Sprintf("the option %s has no effect on %s", o.name, entryNames(entry)))
 		}
@@ -148,7 +152,7 @@ type UnsetOption struct{ Name, Checks string }
 
 // Unasked lists what the options that are not set would have checked. claimless says that the code under test stores no claim.
 func (c *Config) Unasked(entry plan.Tier, claimless bool) (gaps []UnsetOption) {
-	for _, o := range c.options() {
+	for _, o := range c.options(entry) {
 		if o.isSet || !slices.Contains(o.of, entry) {
 			continue
 		}

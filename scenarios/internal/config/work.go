@@ -18,7 +18,7 @@ type Work struct {
 const (
 	// Uncapped is the cap of a run that demands a complete pass. Only its deadline ends it.
 	Uncapped = 100 * 365 * 24 * time.Hour
-	// budgetsPerCap is the cap of a run that the user has not sized, as a multiple of its budget.
+	// budgetsPerCap is the cap of a run that allows a partial pass and has no size, as a multiple of its budget.
 	budgetsPerCap = 18
 )
 
@@ -44,8 +44,19 @@ func (c *Config) isSizedByUser() bool {
 	return hasLimit || c.Short || isShard
 }
 
+// limitsWork reports whether the user has asked for less than a whole test.
+func (c *Config) limitsWork() bool {
+	return c.isSizedByUser() || c.CutsWork() || c.NoRandomPlans || c.Plan != ""
+}
+
+// DemandComplete either demands a complete pass, or allows a partial one.
+func (c *Config) DemandComplete(isDemanded bool) {
+	c.Complete = isDemanded
+	c.AllowsPartial = !isDemanded
+}
+
 func (c *Config) setComplete(value string) {
-	c.Complete = value == "1"
+	c.DemandComplete(value == "1")
 	if value != "0" && value != "1" {
 		c.fail(fmt.Errorf("EFFECTONCE_COMPLETE is %q; it must be 0 or 1", value))
 	}

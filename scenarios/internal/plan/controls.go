@@ -50,6 +50,15 @@ func WithoutEachDisturbance(p *Plan) (controls []*Plan) {
 	return controls
 }
 
+// InSeparateProcesses gives each worker of a handler's plan a process of its own.
+func InSeparateProcesses(p *Plan) *Plan {
+	steps := slices.Clone(p.Steps)
+	for i := range steps {
+		steps[i].Shared = false
+	}
+	return With(p, steps)
+}
+
 // HasLonePause reports whether a plan for deliveries has one kind of pause, and no other disturbance.
 func (p *Plan) HasLonePause() bool {
 	kinds := p.disturbances()

@@ -14,3 +14,8 @@ func (p *Plan) IsFaultless() bool {
 
 // IsUndisturbed reports whether a handler's plan is a single delivery without a fault.
 func (p *Plan) IsUndisturbed() bool { return len(p.Steps) <= 1 && p.IsFaultless() }
+
+// SharesProcess reports whether two deliveries of a handler's plan run in one process.
+func (p *Plan) SharesProcess() bool {
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Shared })
+}

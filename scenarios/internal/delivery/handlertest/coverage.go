@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -70,9 +69,9 @@ func (s *suite) describeHandler() {
 	s.NotCheckedIf(hasServer, fmt.Sprintf("an outage of more than %v, which may outlast the handler's own retries", s.times.outage()))
 	s.NotCheckedIf(s.clean.sendsHTTP, rig.OtherAnswers)
 	s.NotCheckedIf(s.workers.isOneProcess, "two instances of the service at once, as during a deployment")
-	s.NotCheckedIf(s.clean.sharesLock && !c.OneInstance, "races between processes, and a panic, because all workers seem to share a lock in the test process; create it in the function that opens the handler")
+	s.NotCheckedIf(s.clean.sharesLock && !c.OneInstance, "races between processes, because all workers seem to share a lock in the test process; create it in the function that opens the handler")
 	s.NotCheckedIf(cameTo(plan.Panic) == rig.Planned && !s.clean.sharesLock, "a panic in the effect, because the handler's goroutine does not call the kit there")
-	s.NotCheckedIf(s.clean.sharesLock && c.OneInstance && !c.RecoversPanics, "a panic, because a lock in a variable of the package would outlive it")
+	s.NotCheckedIf(s.clean.sharesLock && !s.survivesPanics(), "a panic, because a lock in a variable of the package would outlive it")
 	s.NotCheckedIf(cameTo(plan.ReplyLost) == rig.Hidden, "an error for a lost reply, because the driver sent each request again")
 	s.NotCheckedIf(cameTo(plan.EffectRequestLost) == rig.Planned, "what happens when "+instance.Tell(plan.EffectRequestLost)+", because no delivery came to it")
 	s.NotCheckedIf(c.RedeliveryWindow > s.longestPause() && !s.ages(), "the RedeliveryWindow, because the data cannot be aged")
@@ -89,18 +88,15 @@ func (s *suite) describeHandler() {
 
 // qualifyRows says what the rows of the table rest on.
 func (s *suite) qualifyRows() {
-	c := s.Config
 	s.QualifyIf(s.hasCaller() && !s.http.isMiddleware.Load(), model.Shutdown, "a caller's timeout counts, too")
-	isOwnTest := s.loop == nil && !s.startsProcesses()
-	s.QualifyIf(isOwnTest && !c.SharedHandler && !s.workers.isOneProcess, model.Race, "each with its own handler and pool; SharedHandler tries one for both")
-	s.QualifyIf(isOwnTest && !c.RecoversPanics, model.FailedWork, "a panic counted as a crash; RecoversPanics tries one that the process survives")
 	s.QualifyIf(s.coverage.endedInNextRequest.Load(), model.Shutdown, "not tried between an effect and the next request, where the client has no hook")
-	missedPanic := s.Config.RecoversPanics && s.ReachOf(string(plan.Panic)) == rig.Planned
-	s.QualifyIf(missedPanic, model.FailedWork, "not tried with a panic, because the work runs on another goroutine")
+	missedPanic := s.survivesPanics() && s.ReachOf(string(plan.Panic)) == rig.Planned
+	s.QualifyIf(missedPanic, model.FailedWork, "not tried with a panic")
 	inMemory := s.Upstream == "" && !s.startsProcesses()
 	s.QualifyIf(inMemory, model.CrashedWorker, "only if memory and files survive the crash, and the code still cleans up, as it did here")
-	sharedName := s.remarkOnSharedName()
-	s.QualifyIf(sharedName != "", rows.UnusualKey, sharedName)
+	if keys := s.collidingKeys(); keys != nil && !s.choosesKeys() {
+		s.NotChecked(fmt.Sprintf("the id %s, which may name a record of <id>, because this test needs UUIDs", keys[0]))
+	}
 }
 
 func (s *suite) kindOfClaim() playscenes.Claim {

@@ -204,7 +204,7 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 	worker := 0
 	var waited time.Duration
 	for waits := x.redeliveryPauses(key); ; waits = waits[1:] {
-		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.suite.Config.RecoversPanics {
+		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.survivesPanics() {
 			worker = panics[0].Worker // it has survived, so it has to cope
 		} else if worker == 0 || !x.Plan.IsFaultless() {
 			worker = x.nextWorker(key, worker == 0)

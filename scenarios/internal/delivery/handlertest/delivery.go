@@ -186,7 +186,7 @@ func (d *delivery) returned(err error) {
 	}
 	_, panicked := errors.AsType[instance.PanicError](err)
 	d.hasRecovered.Store(!panicked && d.did(model.EffectPanics))
-	if panicked && !d.execution.suite.Config.RecoversPanics {
+	if panicked && !d.execution.survivesPanics() {
 		d.execution.logCrash(d.consumer) // for the other deliveries of its process
 		d.consumer.Kill()
 	}

@@ -53,7 +53,7 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 		d.workFailure = workFailure{hasHappened: true, requestsBefore: d.lastNumber}
 		return rig.FaultAt(stop, plan.EffectRequestLost)
 	}
-	if fault == plan.Panic && s.clean.sharesLock && !s.Config.RecoversPanics {
+	if fault == plan.Panic && s.clean.sharesLock && !d.execution.survivesPanics() {
 		d.execution.RuleOut("a lock in the test's process would outlive the panic")
 		return plan.NoFault
 	}

@@ -129,7 +129,7 @@ func (s *eventWorkload) races(context.Context) (races []race, _ error) {
 		if p := planOf(steps); !slices.ContainsFunc(races, func(r race) bool { return slices.Equal(r.plan.Steps, p.Steps) }) {
 			races = append(races, race{plan: p, alike: a == b, isLater: isLater})
 		}
-		if s.Config.SharedHandler && start == "" && !isLater {
+		if s.sharesHandler() && start == "" && !isLater {
 			races = append(races, race{plan: planOf(afterEvents(done, fmt.Sprintf("w1 deliver k%d run=stepwise; w2 deliver k# run=stepwise process=shared", a), b))})
 		}
 	}

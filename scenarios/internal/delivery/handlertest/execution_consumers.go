@@ -16,7 +16,7 @@ import (
 
 // consumerIndex returns the index in x.consumers for the worker of a step. Workers that share a process all use the first consumer.
 func (x *execution) consumerIndex(step *plan.Step) int {
-	if step.Shared || x.suite.workers.isOneProcess {
+	if step.Shared || x.isOneProcess() {
 		return 0
 	}
 	return step.Worker - 1
@@ -47,7 +47,7 @@ func (x *execution) consumer(ctx context.Context, step *plan.Step) (*consumer, e
 	if c := x.consumers[slot]; c != nil {
 		x.Poll(ctx, func(*timeout.Stopwatch) bool { return !c.IsShuttingDown() })
 	}
-	if x.suite.workers.isOneProcess {
+	if x.isOneProcess() {
 		x.awaitPreviousInstance(ctx)
 	}
 	_, offset := x.offsetOf(step)

@@ -12,15 +12,33 @@ import (
 )
 
 // findHeartbeat holds a worker for one lease, and looks whether it sends requests meanwhile. It skips long leases.
+//
+// Those requests may only note the progress of the work. They renew the claim if a rival is still refused after the lease.
 func (s *suite) findHeartbeat(ctx context.Context) error {
-	if s.Upstream == "" || s.Claimless || s.times.lease > config.HandlerLease {
+	longest := shortWait
+	if s.workers.fetch { // such workers poll all the time, and each of their plans is slow
+		longest = config.HandlerLease
+	}
+	if s.Upstream == "" || s.Claimless || s.times.lease > longest {
 		return nil
 	}
-	m := s.quickly()
+	m := s.quickly().forPurpose(probing)
 	m.realTimeUpTo = shortWait
 	stall := s.withClaim(plan.Stall, fmt.Sprintf("; clock by=%v", s.times.lease))
-	return s.execute(ctx, stall, m, func(_ context.Context, x *execution) error {
+	return s.execute(ctx, stall, m, func(ctx context.Context, x *execution) error {
 		s.times.hasHeartbeat = x.lastDelivery().HasBackground()
+		if !s.times.hasHeartbeat || s.Config.RenewsClaims || s.workers.fetch {
+			return nil
+		}
+		timeout.Pause(ctx, s.times.lease/2)
+		if err := x.extend(ctx, plan.Step{Worker: 2, Verb: model.Deliver, Key: s.times.claim.key}); err != nil {
+			return err
+		}
+		if rival := x.lastDelivery(); rival.effectsSoFar() == 0 && !rival.did(model.WaitsForLock) {
+			s.Config.RenewsClaims = true
+			s.times.isAgeableUnderWorker = false
+			s.Observe("a worker renews its claim during the work")
+		}
 		return nil
 	})
 }
@@ -49,12 +67,12 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 // failuresWithClaim returns plans in which a worker survives a failure, and another one gets the message.
 func (s *suite) failuresWithClaim() (plans []*plan.Plan) {
 	var failures []plan.Fault
-	if s.Config.RecoversPanics {
+	// Each failure costs one lease of real time. A long lease hides its heartbeat, so only an option asks for that wait.
+	mayHaveHeartbeat := s.times.hasHeartbeat || s.Config.RenewsClaims
+	if s.Config.RecoversPanics || (s.survivesPanics() && mayHaveHeartbeat) {
 		failures = append(failures, plan.Panic)
 	}
-	// findHeartbeat has skipped such a lease. Watching an even longer one would slow each test down.
-	mayHaveUnseenHeartbeat := s.times.lease > config.HandlerLease && s.times.lease <= shortWait
-	if s.times.hasHeartbeat || mayHaveUnseenHeartbeat {
+	if s.times.hasHeartbeat {
 		failures = append(failures, plan.EffectRequestLost)
 	}
 	for _, f := range failures {

@@ -36,16 +36,17 @@ type profile struct {
 	sendsHTTP        bool
 	namesEffects     bool // an announced effect has a name
 	takesBatches     bool
-	worksAtOnce      bool            // although the test has jobs; see [suite.findWorkAtOnce]
-	sharesLock       bool            // all workers take one lock in the test process
-	duplicateSleeps  bool            // a duplicate sleeps while another worker has the message
-	remembersData    bool            // a worker keeps something of the data, such as the id of a row, so a restore would break it
-	needsWarmUp      bool            // a new consumer makes other requests than a used one
-	deliveryTime     time.Duration   // of the fastest clean delivery
-	workTime         time.Duration   // the part of it in which the handler works or sleeps without a request
-	changes          int             // how often the watched data changes from the acknowledgement on
-	deliveries       []cleanDelivery // the first one at each place of an order
-	prepared         []int           // numbers of messages for which the oracle is ready
+	worksAtOnce      bool                // although the test has jobs; see [suite.findWorkAtOnce]
+	sharesLock       bool                // all workers take one lock in the test process
+	duplicateSleeps  bool                // a duplicate sleeps while another worker has the message
+	remembersData    bool                // a worker keeps something of the data, such as the id of a row, so a restore would break it
+	needsWarmUp      bool                // a new consumer makes other requests than a used one
+	deliveryTime     time.Duration       // of the fastest clean delivery
+	workTime         time.Duration       // the part of it in which the handler works or sleeps without a request
+	changes          int                 // how often the watched data changes from the acknowledgement on
+	deliveries       []cleanDelivery     // the first one at each place of an order
+	rows             []observe.CleanRows // of the watched tables
+	prepared         []int               // numbers of messages for which the oracle is ready
 
 	wrapperTraits
 

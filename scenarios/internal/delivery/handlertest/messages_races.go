@@ -47,7 +47,7 @@ func (s messageWorkload) racesWith(key int, starts []string) []race {
 		faultIsAtRequest := p.Steps[0].Point == ""
 		races = append(races, race{plan: p, alike: isDuplicate, isLater: startsWithFault && (!isDuplicate || faultIsAtRequest)})
 	}
-	if s.Config.SharedHandler {
+	if s.sharesHandler() {
 		races = append(races, race{plan: planOf(fromNew + " process=shared")})
 	}
 	return races

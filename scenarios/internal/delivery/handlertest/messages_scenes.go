@@ -23,13 +23,14 @@ func (s messageWorkload) scenes() sceneSet {
 		s.sweep(clean, s.requestPlaces(clean)).Scenes(),
 		s.batches(),
 		playscenes.OnDemand(s.optional()...),
+		s.throughOneHandler(),
 		s.refusedTwice(),
 		s.refusedOften(),
 		s.scenesOfBranches(),
 		s.slowWork(),
 	)
 	return sceneSet{
-		repeats:       slices.Concat(s.repeated(), s.emptyResult(), s.similarKeys(), s.implicitStatus(), s.reusedKeys()),
+		repeats:       slices.Concat(s.repeated(), s.emptyResult(), s.similarKeys(), s.nestedKeys(), s.implicitStatus(), s.reusedKeys()),
 		earlyJobs:     s.earlyJobs(),
 		faults:        append(s.lockstep(), plainestFirst(faults)...),
 		serverCrashes: s.serverCrashes(),
@@ -274,12 +275,19 @@ func (s messageWorkload) optional() (scenes []playscenes.Scene) {
 		scenes = append(scenes, newScene("the event came twice, under two message ids", "w1 deliver k1; w2 deliver k1 nonce=1"),
 			newScene("two workers received the event under two ids at once", stalls+"; w2 deliver k1 nonce=1; w1 continue"))
 	}
-	if c.SharedHandler {
-		scenes = append(scenes, newScene("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
-			newScene("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
-			newScene("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"))
-	}
 	return scenes
+}
+
+// throughOneHandler are the races of two goroutines in one process.
+func (s messageWorkload) throughOneHandler() []playscenes.Scene {
+	if !s.sharesHandler() {
+		return nil
+	}
+	return []playscenes.Scene{
+		newScene("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
+		newScene("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
+		newScene("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"),
+	}
 }
 
 func (s messageWorkload) serverCrashes() []playscenes.Scene {

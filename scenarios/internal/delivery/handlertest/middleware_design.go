@@ -92,13 +92,14 @@ func (s *suite) learnMiddleware(ctx context.Context, series *playscenes.Series) 
 	switch {
 	case !s.http.isMiddleware.Load() && c.KeptApart != nil:
 		return s.Errorf("the option KeepsApart needs a handler of scenarios.Middleware")
+	case !s.http.isMiddleware.Load() && c.OneUser:
+		return s.Errorf("the option OneUser needs a handler of scenarios.Middleware")
 	case !s.http.isMiddleware.Load():
 		return nil
 	case needsOwnEffects, needsOwnMessages:
 		return s.Errorf("scenarios.Middleware has its own endpoint, so it takes no watch, Events, ResendsEvents or DeferredWork; use scenarios.Webhook")
 	}
-	c.RecoversPanics = true
-	c.SharedHandler = true
+	c.RecoversPanics = !c.DiesOnPanic // as net/http does
 	for _, learn := range []func(context.Context) error{
 		s.learnContext, s.learnSuccess, s.learnLateSave, s.refuseErrorsWithOK, s.learnFinalFailures, s.learnReuses,
 	} {

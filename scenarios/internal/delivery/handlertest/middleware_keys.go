@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 
@@ -134,8 +133,6 @@ func (d *delivery) content(m adapters.Message) requestContent {
 	return requestContent{r.otherPath, r.otherUser, strings.Replace(string(m.Body), `"amount": 1`, `"amount": 2`, 1)}
 }
 
-const getsFirstResponse = "gets the first response"
-
 // learnReuses tries each reuse, and says in one line what has happened.
 func (s *suite) learnReuses(ctx context.Context) error {
 	var results []string
@@ -151,9 +148,6 @@ func (s *suite) learnReuses(ctx context.Context) error {
 	var sentences []string
 	for _, result := range results {
 		sentences = append(sentences, fmt.Sprintf("another %s %s", eitherOf(parts[result]), result))
-	}
-	if slices.Contains(parts[getsFirstResponse], "user") {
-		sentences = append(sentences, "KeepsApart(OtherUser) fails for that leak")
 	}
 	s.Observe(s.Note(note.Choice, "under one key, "+strings.Join(sentences, "; ")))
 	return nil
@@ -179,11 +173,21 @@ func (s *suite) tryReusedKey(ctx context.Context, r keyReuse) (result string, er
 			return nil
 		}
 		result = "was not tried, because " + whyNot
-		isDemanded := slices.Contains(s.Config.KeptApart, r.difference)
-		s.UnmetIf(isDemanded, note.ReuseNotTried, fmt.Sprintf("one key with another %s, because %s", r.part, whyNot))
+		s.askAboutReuse(r, whyNot)
 		return nil
 	})
 	return result, err
+}
+
+func (s *suite) askAboutReuse(r keyReuse, whyNotTried string) {
+	demand := fmt.Sprintf("one key with another %s, because %s", r.part, whyNotTried)
+	kind := note.ReuseNotTried
+	if r.difference == config.OtherUser {
+		kind = note.UsersAlike
+		demand += `. Can one user get the response of another? The kit sends "Bearer user1" and "Bearer user2" in the header Authorization, ` +
+			"so let the edit function turn them into two valid users. If all callers may see each other's responses, add scenarios.OneUser()"
+	}
+	s.UnmetIf(s.Config.KeepsApart(r.difference), kind, demand)
 }
 
 // exchangeOf returns that of a message's first delivery. It is empty if there is none.
@@ -204,7 +208,7 @@ func (r keyReuse) whyNotTried(first, control, other *exchange) string {
 		return r.otherPath + " gets 404"
 	case !control.hasRun.Load():
 		return fmt.Sprintf("it gets %d under a new key, too", control.response.status)
-	case other.request == first.request:
+	case other.request == first.request && !other.hasRun.Load(): // otherwise they differ in their context
 		return "the test makes both requests equal"
 	}
 	return ""
@@ -215,7 +219,7 @@ func (h *httpDesign) describeReuse(other *exchange) string {
 	case other.hasRun.Load():
 		return "runs"
 	case other.response.hasReceipt():
-		return getsFirstResponse
+		return "gets the first response"
 	case other.response.isSuccess() || other.response.isLike(h.pattern):
 		return fmt.Sprint("counts as a duplicate, with ", other.response.status)
 	}

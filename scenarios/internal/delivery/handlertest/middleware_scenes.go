@@ -1,8 +1,6 @@
 package handlertest
 
 import (
-	"slices"
-
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
@@ -23,11 +21,11 @@ func (s *suite) implicitStatus() []playscenes.Scene {
 	return []playscenes.Scene{scene}
 }
 
-// reusedKeys are the scenes of the option KeepsApart. Both requests come again, because the second one may have replaced the record
-// of the first.
+// reusedKeys has a scene for each difference that the middleware must keep apart. Both requests come again, because the second one
+// may have replaced the record of the first.
 func (s *suite) reusedKeys() (scenes []playscenes.Scene) {
 	for _, r := range s.http.reuses {
-		if slices.Contains(s.Config.KeptApart, r.difference) {
+		if s.Config.KeepsApart(r.difference) {
 			p := r.planWith("w1 deliver k1; w2 deliver k2; w2 deliver k1; w1 deliver k2")
 			scenes = append(scenes, playscenes.Scene{Title: "one key came with another " + r.part, Tag: rows.ReusedKeys, Plan: p})
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -33,7 +34,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 	s.workers.isOneProcess = borrowers.first || s.Config.OneInstance
 	if s.workers.isOneProcess && !s.Config.OneInstance {
 		s.Undecided(note.SharedConnections, "the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. "+
-			"Keep the connections in the function that opens the handler, or say with the option OneInstance that your service has one instance")
+			"Keep the connections in the function that opens the handler, or add scenarios.OneInstance() if your service never runs twice at once")
 	}
 	return nil
 }
@@ -88,4 +89,31 @@ func (x *execution) awaitPreviousInstance(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// sharesHandler reports whether some plans run two deliveries at once in one process. If all workers are one process, each plan does.
+func (s *suite) sharesHandler() bool {
+	return s.loop == nil && !s.Config.OneAtATime && !s.workers.isOneProcess
+}
+
+// isOneProcess reports whether all workers of the plan are goroutines of one process.
+func (x *execution) isOneProcess() bool {
+	return x.suite.workers.isOneProcess || x.control == playscenes.InOneProcess
+}
+
+// mayLockInMemory reports whether a delivery of the plan can wait for a mutex that another one holds.
+func (x *execution) mayLockInMemory() bool {
+	return x.suite.Config.OneInstance || x.Plan.SharesProcess()
+}
+
+// survivesPanics reports whether a process goes on after a panic of its effect.
+func (s *suite) survivesPanics() bool {
+	if s.loop != nil {
+		return s.Config.RecoversPanics
+	}
+	return !s.Config.DiesOnPanic
+}
+
+func (x *execution) survivesPanics() bool {
+	return x.suite.survivesPanics() && x.control != playscenes.EndsAtPanic
 }

@@ -101,14 +101,14 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	s := x.suite
 	switch {
 	case !x.happened(0, model.EffectPanics):
-	case s.Config.RecoversPanics || x.hasRecoveredPanic():
+	case x.survivesPanics() || x.hasRecoveredPanic():
 		x.logForAll(model.SurvivesPanics, "")
 	case s.Upstream == "":
 		x.logForAll(model.SharesMemory, "")
 	}
 	if s.http.isMiddleware.Load() {
 		servers := ""
-		if s.workers.isOneProcess {
+		if x.isOneProcess() {
 			servers = model.InSameProcess
 		}
 		x.logForAll(model.OfMiddleware, servers)
@@ -134,6 +134,9 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 		return nil, err
 	}
 	if err := x.awaitAcks(ctx); err != nil {
+		return nil, err
+	}
+	if err := x.askAboutRepeatedRows(ctx); err != nil {
 		return nil, err
 	}
 	l, err := x.finish(ctx, scene.Title)

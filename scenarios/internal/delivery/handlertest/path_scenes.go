@@ -112,8 +112,8 @@ func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes
 	case f.Name == plan.Stall:
 		scene.MayLackPause = !p.isMainStall(at)
 		return scene.Unless("a stalled worker gives up before its lease ends", p.in(model.WorkerCrashed))
-	case f.Name == plan.Panic && s.Config.RecoversPanics:
-		scene.Demanded = p.isMain() && !s.http.isMiddleware.Load() // its test has not asked for the option
+	case f.Name == plan.Panic && s.survivesPanics():
+		scene.Demanded = p.isMain() && s.Config.RecoversPanics && !s.http.isMiddleware.Load()
 		return scene.Tagged(rows.FailedEffects)
 	}
 	return scene

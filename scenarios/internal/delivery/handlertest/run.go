@@ -2,7 +2,6 @@ package handlertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -184,8 +183,10 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 	if err := s.learnPaths(ctx); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.learnTimers(ctx), s.findSurvivingMemory(ctx)); err != nil {
-		return nil, err
+	for _, learn := range []func(context.Context) error{s.learnTimers, s.findSurvivingMemory, s.askAboutRowsOfDuplicates, s.learnRows} {
+		if err := learn(ctx); err != nil {
+			return nil, err
+		}
 	}
 	series.Claim = s.kindOfClaim()
 	if s.isSerial() {

@@ -205,7 +205,7 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 	if len(racers) == 0 { // the start of a replayed plan has taken another course
 		return nil
 	}
-	choices := search.Choices{Alike: r.alike, LocksInMemory: s.Config.OneInstance, Repeats: s.clean.repeats * len(racers[0].parts)}
+	choices := search.Choices{Alike: r.alike, LocksInMemory: x.mayLockInMemory(), Repeats: s.clean.repeats * len(racers[0].parts)}
 	choices.Name = func(r *proxy.Request) search.Name { return x.nameInSearch(r, s.texts) }
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)

@@ -130,7 +130,7 @@ func (d *delivery) keepsSending(kind string, at *instance.Stop) bool {
 
 // hasProcessToItself reports whether each request of the process is this delivery's.
 func (d *delivery) hasProcessToItself() bool {
-	return !d.step.Shared && !d.execution.suite.workers.isOneProcess
+	return !d.step.Shared && !d.execution.isOneProcess()
 }
 
 // gather waits for the other requests that stepwise deliveries send side by side. It reports whether it has waited.

@@ -65,13 +65,40 @@ func (s messageWorkload) similarKeys() (scenes []playscenes.Scene) {
 	return scenes
 }
 
-// remarkOnSharedName is empty if different keys always have different records.
-func (s *suite) remarkOnSharedName() string {
+// collidingKeys returns the keys that name a record of the key <id>. A test that states the format of its ids has none.
+func (s *suite) collidingKeys() []string {
+	if s.Config.MessageID != nil {
+		return nil
+	}
 	var texts []string
 	for _, r := range s.clean.requests {
 		texts = append(texts, r.text)
 	}
-	return statement.RemarkOnSharedName(texts, "<id>")
+	return statement.CollidingKeys(texts, "<id>")
+}
+
+// choosesKeys reports whether a plan may give its messages any id. Watches and jobs find a message by its UUID.
+func (s *suite) choosesKeys() bool { return !s.Watches() && !s.workers.fetch && s.Config.Events == nil }
+
+// nestedKeys sends each colliding key before, during and after the message whose record it names.
+func (s messageWorkload) nestedKeys() (scenes []playscenes.Scene) {
+	if !s.choosesKeys() {
+		return nil
+	}
+	for _, key := range s.collidingKeys() {
+		for _, order := range []struct{ when, steps string }{
+			{"before", "w2 deliver k2; w1 deliver k1; w2 deliver k2"},
+			{"during", stalls + "; w2 deliver k2; w1 continue"},
+			{"after", "w1 deliver k1; w2 deliver k2; w1 deliver k1"},
+		} {
+			title := fmt.Sprintf("the key %s, which names a record of <id>, came %s that message", key, order.when)
+			scene := newScene(title, order.steps).Tagged(rows.SimilarKeys).Showing(playscenes.Any(model.Acknowledged))
+			scene.Plan.Keys[0] = model.Key{Consumer: "record", ID: observe.IDPlaceholder}
+			scene.Plan.Keys[1] = model.Key{Consumer: "record", ID: strings.ReplaceAll(key, "<id>", observe.IDPlaceholder)}
+			scenes = append(scenes, scene)
+		}
+	}
+	return scenes
 }
 
 // idPatterns returns the keys of such a scene, and nil for any other plan. A test may have stated its format since it kept the plan.

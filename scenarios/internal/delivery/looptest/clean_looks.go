@@ -97,6 +97,7 @@ func (s *suite) watchBetweenRequests(ctx context.Context) error {
 			o.LearnSteps(rig.Locked(&x.reading, func() []observe.Result { return steps }))
 			return nil
 		})
-		return x.WatchDuplicate(ctx, m.batch, func() error { return x.handle(ctx, m) })
+		deliverAgain := func() error { return x.handle(ctx, m) }
+		return x.WatchDuplicate(ctx, m.batch, func() error { return x.AskAboutRowsOfDuplicate(ctx, deliverAgain) })
 	})
 }

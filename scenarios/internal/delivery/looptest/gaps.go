@@ -73,7 +73,7 @@ func (s *suite) Describe(*checker.Report) {
 	s.NotChecked(s.brokerNeverDoes...)
 	s.QualifyIf(s.sendsHTTP.Load(), model.Shutdown, "not tried between a provider's response and the next request")
 	s.QualifyIf(s.mayHaveClaims(), model.ExpiredLease, "not tried with the lease of a claim in the database")
-	s.QualifyIf(!c.RecoversPanics, model.FailedWork, "not tried with a panic; RecoversPanics tries one")
+	s.QualifyIf(!c.RecoversPanics, model.FailedWork, "not tried with a panic")
 	for _, cause := range []model.Cause{model.FailedWork, model.Shutdown, model.CrashedWorker, model.StoreError} {
 		s.QualifyIf(s.mayHaveClaims(), cause, "not tried after a claim's lease has ended")
 	}

@@ -225,11 +225,15 @@ func (d *Data) Written(before, after map[string]string) (watched, others []strin
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		switch {
 		case before[name] == after[name]:
-		case slices.ContainsFunc(d.hooks, func(h hook) bool { return h.Role == adapters.Watches && statement.Mentions(h.Query, name) }):
+		case d.isWatched(name):
 			watched = append(watched, name)
 		default:
 			others = append(others, name)
 		}
 	}
 	return watched, others
+}
+
+func (d *Data) isWatched(table string) bool {
+	return slices.ContainsFunc(d.hooks, func(h hook) bool { return h.Role == adapters.Watches && statement.Mentions(h.Query, table) })
 }

@@ -27,6 +27,10 @@ const (
 	WarmsWorkers
 	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes.
 	WaitsLong
+	// InOneProcess makes all workers goroutines of one process.
+	InOneProcess
+	// EndsAtPanic lets a panic end its process.
+	EndsAtPanic
 )
 
 // failsUnder makes a control run of a failed plan, and reports whether it fails, too.

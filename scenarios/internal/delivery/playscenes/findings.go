@@ -62,6 +62,9 @@ func (f finding) covers(o *Outcome) bool {
 func (s *Series) findingOf(r checker.Report) finding {
 	f := findingOf(r, s.OfHandler)
 	f.When = s.inOwnWords(f.When)
+	if l, err := model.ParseDeliveryLog(r.History); err == nil && s.OfHandler {
+		s.offerServiceFacts(&f, l)
+	}
 	return f
 }
 

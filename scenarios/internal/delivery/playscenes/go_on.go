@@ -100,6 +100,7 @@ func (s *Series) addFurther(ctx context.Context, failed *Outcome) {
 	}
 	r := s.Failure(small)
 	r.Replay = fmt.Sprintf("%d of %d", min(small.runsAlone, 1), max(small.runsAlone, 1))
+	s.tryServiceFacts(ctx, small, &r)
 	f := s.findingOf(r)
 	f.isConfirmed = small.IsProof() || small.runsAlone > 0
 	s.addFinding(f)

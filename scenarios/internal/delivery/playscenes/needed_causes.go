@@ -65,6 +65,9 @@ func controlsOf(failed *Outcome) (controls []*plan.Plan) {
 	if failed.Scene.Random || !p.HasLonePause() {
 		controls = plan.WithoutEachDisturbance(p)
 	}
+	if p.SharesProcess() {
+		controls = append(controls, plan.InSeparateProcesses(p))
+	}
 	harmed := failed.Report.Reasons[0].MessageID
 	blamesOthers := slices.Equal(rowOf(harmed, failed.Log, ""), []model.Cause{rows.OtherMessage})
 	areIndependent := !failed.Log.Has(model.OfKind) && p.Tier != plan.Relay // unlike the events about one thing

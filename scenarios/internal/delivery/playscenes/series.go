@@ -20,8 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
@@ -240,6 +241,7 @@ func (s *Series) finish(ctx context.Context, failed *Outcome) (checker.Report, e
 	r := s.Failure(failed)
 	var err error
 	r.Replay, err = s.timesFailed(ctx, failed)
+	s.tryServiceFacts(ctx, failed, &r)
 	return r, err
 }
 

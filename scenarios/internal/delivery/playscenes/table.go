@@ -119,6 +119,7 @@ func (s *Series) causesInDoubt(r *checker.Report) map[model.Cause]bool {
 		note.ShortWindow:       rows.Redelivery,
 		note.SharedExpiry:      rows.Redelivery,
 		note.WatchedTimePassed: rows.Redelivery,
+		note.UsersAlike:        rows.ReusedKey,
 		note.DroppedEffect:     model.FailedWork,
 		note.SlowSweeper:       model.CrashedWorker,
 		note.OmittedPause:      model.ExpiredLease,

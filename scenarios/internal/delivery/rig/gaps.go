@@ -130,6 +130,12 @@ func (g *Gaps) Undecided(kind note.Kind, doubt string) {
 	note.Doubt(&g.soFar, kind, doubt)
 }
 
+func (g *Gaps) doubts() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.soFar.Doubts)
+}
+
 func (g *Gaps) add(to *[]string, texts ...string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -156,12 +157,20 @@ func (r *Rig) TellWindow(found observe.Span, err error) error {
 		return err
 	case found.Most > 0:
 		r.Observe("dedup window: " + found.String())
-		if found.Most < time.Minute && r.Config.RedeliveryWindow == 0 {
-			r.Undecided(note.ShortWindow, fmt.Sprintf("a message is remembered for only %s, and a broker can repeat it later. Is the unit right? If that is enough, declare it with RedeliveryWindow", found))
-		}
+		r.askAboutWindow(found)
 	default:
 		r.Observe("dedup window: more than 30 days")
 		r.NotCheckedIf(!observe.Has(r.Harness, adapters.CleansUp), "a cleanup job that deletes dedup records; give it to the database with Cleanup")
 	}
 	return nil
+}
+
+// askAboutWindow asks whether a short dedup window is meant. It may be a mistake in the unit.
+func (r *Rig) askAboutWindow(found observe.Span) {
+	if cmp.Or(found.Least, found.Most) >= config.UsualRedelivery || r.Config.RedeliveryWindow > 0 {
+		return
+	}
+	covered := config.LongestRedeliveryWithin(cmp.Or(found.Least, found.Most/2))
+	r.Undecided(note.ShortWindow, fmt.Sprintf("a message is remembered for only %s, and a broker can repeat it later. Is the unit right? "+
+		"If no duplicate comes that late, add scenarios.RedeliveryWindow(%s)", found, covered))
 }

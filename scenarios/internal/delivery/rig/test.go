@@ -107,6 +107,14 @@ func (r *Rig) learn(ctx context.Context, e Entry, series *playscenes.Series) (*c
 	if err != nil {
 		return new(checker.Report), err
 	}
+	if r.Watches() {
+		r.askAboutWatches()
+	}
+	if r.InsteadOfPlans == nil {
+		for _, question := range r.doubts() {
+			r.Config.SayQuestion(r.Name, question)
+		}
+	}
 	if r.Config.DeferredWork > 0 || r.hasProcesses.Load() { // each plan waits for polls or starts
 		series.DrawsFor = 2 * time.Minute
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -28,7 +29,8 @@ type watch struct {
 	oracle observe.Oracle
 	limit  string // why no pass is possible
 
-	renewsUnseen atomic.Bool // see [Run.noticeForgetting]
+	renewsUnseen  atomic.Bool // see [Run.noticeForgetting]
+	tablesInDoubt sync.Map    // by name; see [Rig.askAboutRow]
 }
 
 // Watches reports whether the test has a watching query.
@@ -147,14 +149,18 @@ func (r *Rig) describeWatches(report *checker.Report) {
 	hasRowForEach := observe.Has(r.Harness, adapters.Seeds) && !r.oracle.HasTotal() && len(r.Config.Events) == 0
 	r.UntestedIf(hasRowForEach, "two messages about one row, such as an account: no two messages shared a watched row. "+
 		"To try that, let all messages name one account, and watch it without $1")
+	if r.limit != "" {
+		playscenes.ForbidPass(report, r.limit)
+	}
+}
+
+// askAboutWatches notes the questions that the clean deliveries have left open.
+func (r *Rig) askAboutWatches() {
 	for _, doubt := range r.oracle.Doubts() {
 		r.Undecided(doubt.Kind, doubt.Text)
 	}
 	if idle := observe.Without(r.oracle.Idle(), r.Config.OnlyFirstChanges); len(idle) > 0 && !r.SecondHasEffect {
 		r.Undecided(note.AlikeMessages, fmt.Sprintf("a second message with a new id leaves %q unchanged. Either your code takes it for a duplicate, as with a key from its content, "+
-			"or the test's messages are alike: put m.Event into what tells them apart. If that is intended, use the option OnlyFirstChanges", idle))
-	}
-	if r.limit != "" {
-		playscenes.ForbidPass(report, r.limit)
+			"or the test's messages are alike: put m.Event into what tells them apart. If that is intended, add scenarios.OnlyFirstChanges(%s)", idle, config.QuotedList(idle)))
 	}
 }

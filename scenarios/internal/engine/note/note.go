@@ -15,7 +15,9 @@ type Kind = checker.NoteKind
 const (
 	Cause       Kind = "cause"        // why work is missing; the result begins with it
 	Probed      Kind = "probed"       // what a probe has seen, if that makes the pass partial; the result begins with it
-	Demanded    Kind = "demanded"     // the run is inconclusive only because it demands a complete pass
+	Demanded    Kind = "demanded"     // the run is inconclusive only because its pass is partial
+	OneProcess  Kind = "one process"  // a violation does not happen if all workers share one process
+	PanicEnds   Kind = "panic ends"   // a violation does not happen if a panic ends the process
 	Untested    Kind = "untested"     // a gap that narrows what a pass seems to prove
 	Caveat      Kind = "caveat"       // an observation that does so
 	Choice      Kind = "choice"       // what the code does on purpose; a failure shows it, too
@@ -33,6 +35,7 @@ const (
 	ClientWaits       Kind = "client waits"
 	DroppedEffect     Kind = "dropped effect"
 	FirstOnlyEffect   Kind = "first-only effect"
+	HiddenRefusal     Kind = "hidden refusal"
 	HiddenTotal       Kind = "hidden total"
 	IncompleteSetUp   Kind = "incomplete set-up"
 	Login             Kind = "login"
@@ -48,6 +51,8 @@ const (
 	TimeInKey         Kind = "time in a key"
 	TimeNotAged       Kind = "time not aged"
 	UnnamedRequest    Kind = "unnamed request"
+	UnwatchedRow      Kind = "unwatched row"
+	UsersAlike        Kind = "users alike"
 	WatchedTimePassed Kind = "watched time passed"
 )
 
@@ -98,6 +103,16 @@ func Remedy(kind Kind) string {
 		DeadLetterExpires: "Remove the Expiration of a retry from the copy that you park, and keep dead letters for at least a minute.",
 		LoopNotSearched:   "Let the loop commit each message at once in the test, or test its handler, too.",
 	}[kind]
+}
+
+// IsMissingWork reports whether a shortfall only says that the run has done too little. Any other shortfall is an open question.
+func IsMissingWork(kind Kind) bool {
+	return slices.Contains([]Kind{checker.WorkMissing, ShortBudget, OnePlan, OmittedPause, LoopNotSearched}, kind)
+}
+
+// NamesLine reports whether a question ends with the line of the test that answers it.
+func NamesLine(kind Kind) bool {
+	return slices.Contains([]Kind{AlikeMessages, HiddenRefusal, SharedConnections, ShortWindow, UnwatchedRow, UsersAlike}, kind)
 }
 
 // New returns a sentence with its kind.

@@ -9,16 +9,17 @@ import (
 
 func TestKeyIsBuiltFromNestedNames(t *testing.T) {
 	for requests, want := range map[string]string{
-		"GET p:<id>|SET p:lock:<id> ? NX":    "form lock:KEY, which shares the record p:lock:KEY with KEY",
-		"SET <id> ? NX|SET <id>:result ?":    "form KEY:result, which shares the record KEY:result with KEY",
-		"MULTI; DEL l:<id>; SET <id>; EXEC":  "form l:KEY,",
-		"GET p:done:<id>|SET p:lock:<id> ?":  "",
-		"GET {<id>}:done|SET {<id>}:lock ?":  "",
-		"GET <id>:done|SET <id>:lock ?":      "",
-		"SET p:<id> ? NX|DEL p:<id>|GET all": "",
+		"GET p:<id>|SET p:lock:<id> ? NX":           "lock:<id>",
+		"SET <id> ? NX|SET <id>:result ?":           "<id>:result",
+		"MULTI; DEL l:<id>; SET <id>; EXEC":         "l:<id>",
+		"GET <id>|SET l:<id>|DEL l:<id>|SET <id>:r": "<id>:r l:<id>",
+		"GET p:done:<id>|SET p:lock:<id> ?":         "",
+		"GET {<id>}:done|SET {<id>}:lock ?":         "",
+		"GET <id>:done|SET <id>:lock ?":             "",
+		"SET p:<id> ? NX|DEL p:<id>|GET all":        "",
 	} {
-		got := statement.RemarkOnSharedName(strings.Split(requests, "|"), "<id>")
-		if !strings.Contains(got, want) || (want == "") != (got == "") {
+		got := strings.Join(statement.CollidingKeys(strings.Split(requests, "|"), "<id>"), " ")
+		if got != want {
 			t.Errorf("%s: got %q, want %q", requests, got, want)
 		}
 	}

@@ -9,10 +9,22 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
+// FailingShortfalls returns those that keep a test from passing. An open question always does. Missing work does so only if the
+// test demands all of it.
+func FailingShortfalls(r *checker.Report, c *config.Config) []checker.Shortfall {
+	if c.AllowsPartial || c.Plan != "" { // a replay is about one plan
+		return nil
+	}
+	demandsAllWork := c.Complete && c.Shard.Of == 0 // the gate judges the sum of the shards
+	return slices.DeleteFunc(slices.Clone(r.Shortfalls), func(s checker.Shortfall) bool {
+		return !demandsAllWork && note.IsMissingWork(r.KindOf(s))
+	})
+}
+
 // Remedies has a line for each remedy of a partial result that its sentences do not name themselves. Each line begins with indent.
 func Remedies(r *checker.Report, c *config.Config, indent string) string {
 	var lines []string
-	for _, s := range shownShortfalls(r) {
+	for _, s := range shownShortfalls(r, c) {
 		remedy := note.Remedy(r.KindOf(s))
 		if r.KindOf(s) == checker.WorkMissing {
 			remedy = remedyForMissingWork(r, c)
@@ -21,14 +33,20 @@ func Remedies(r *checker.Report, c *config.Config, indent string) string {
 			lines = append(lines, line)
 		}
 	}
+	lacksLine := func(s checker.Shortfall) bool { return !note.NamesLine(r.KindOf(s)) }
+	if note.Texts(r, note.Demanded) != nil && slices.ContainsFunc(FailingShortfalls(r, c), lacksLine) {
+		lines = append(lines, indent+lastResort)
+	}
 	return strings.Join(lines, "")
 }
 
+const lastResort = "last resort: scenarios.AllowPartial() lets the test pass as partial.\n"
+
 // shownShortfalls returns those that the text of the result has.
-func shownShortfalls(r *checker.Report) []checker.Shortfall {
+func shownShortfalls(r *checker.Report, c *config.Config) []checker.Shortfall {
 	switch {
 	case note.Texts(r, note.Demanded) != nil:
-		return r.Shortfalls
+		return FailingShortfalls(r, c)
 	case r.Verdict == checker.Pass && len(r.Shortfalls) > 0:
 		return []checker.Shortfall{mainShortfall(r)}
 	}

@@ -128,13 +128,17 @@ func labelled(label string, texts []string) (lines []string) {
 	return lines
 }
 
-// allowed has a line for each accepted risk that the table lacks, for each waiver, and one for late workers that the contract allows.
+// allowed has a line for each accepted risk that the table lacks, for each stated fact and each waiver, and one for late
+// workers that the contract allows.
 func allowed(r *checker.Report) (lines []string) {
 	for _, risk := range r.Accepted {
 		isInTable := slices.ContainsFunc(r.Table, func(row checker.Row) bool { return row.Accepted.Risk == risk.Risk })
 		if !isInTable {
 			lines = append(lines, "accepted "+risk.String())
 		}
+	}
+	for _, fact := range r.Stated {
+		lines = append(lines, "stated "+fact.Line)
 	}
 	for _, w := range r.Waivers {
 		lines = append(lines, fmt.Sprintf("waived %s (%q), which allows %s", w.Invariant, w.Reason, w.Invariant.Harm()))

@@ -31,7 +31,7 @@ func missingOption(r *checker.Report) string {
 			checks[n.About] = n.Text
 		}
 	}
-	option := pickPreferred(options, "SkipsPoison", "RedeliveryWindow", "SharedHandler", "InOrder")
+	option := pickPreferred(options, "SkipsPoison", "RedeliveryWindow", "InOrder")
 	if option == "" {
 		return ""
 	}

@@ -68,6 +68,10 @@ const (
 	fixOfFullStore = "Let a full store evict only its oldest records, and give each message one place in that order. " +
 		"A release, an expiry and a duplicate must leave no second place behind."
 
+	fixOfConfusedKeys = `Use the whole key in each call, compare it byte by byte, and give each kind of record a prefix of its own.
+  If your keys never look like these, let a function return an error for them, and state that:
+      Contract: scenarios.Contract{AcceptsKey: func(consumer, id string) error { … }}`
+
 	// A token that only unlocks looks the same as a forgotten condition, so only the user can choose.
 	fixOfStaleCompletion = `Store a new token with each claim. Let Complete write DONE only if the record still has that token, and return an error otherwise.
   If your design has no such token, keep the claim in a map of each store instance, replace Complete by CompleteByKey, and accept the risk:
@@ -144,7 +148,7 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 	case model.ForgottenAfterWindow:
 		return g.fixOfOldRecord()
 	case model.KeysIndependent:
-		return "Use the whole key in each call, and compare it byte by byte. If your ids never look like these, refuse them in Contract.AcceptsKey."
+		return fixOfConfusedKeys
 	case model.SurvivesRestart:
 		return "Let the server flush a write before it confirms it."
 	case model.EveryCallReturns:

@@ -34,7 +34,7 @@ func (g *Campaign) explainGrowth(ctx context.Context) error {
 		return nil
 	}
 	g.grows = fmt.Sprintf("%q", growing)
-	g.say("the pass will be partial, because " + g.grows + " grows for ever")
+	g.Config.SayQuestion(g.Target.Name, g.grows+" grows for ever")
 	return nil
 }
 

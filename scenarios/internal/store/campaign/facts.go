@@ -76,6 +76,9 @@ func New(ctx context.Context, t target.Target, c *config.Config) (*Campaign, err
 	}
 	probing.tryReusedSessions(ctx)
 	g := newCampaign(probing.facts, t, c)
+	for _, question := range g.questions() {
+		c.SayQuestion(t.Name, question.Text)
+	}
 	g.started = started // the time of a slow store includes its probes
 	return g, nil
 }

@@ -61,6 +61,10 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	if g.Server.ClientWaits.Load() {
 		note.Doubt(&r, note.ClientWaits, clientWaits)
 	}
+	for _, question := range g.questions() {
+		note.Doubt(&r, question.Kind, question.Text)
+	}
+	r.Stated = g.statedFacts()
 	r.Notes = slices.Concat(g.notes, r.Notes, search.Notes(r.Search))
 	pairsLackedTime := r.Lockstep != nil && r.Lockstep.Why == timeIsOver
 	overtakingsLackedTime := r.Overtakings != nil && r.Overtakings.Why == timeIsOver

@@ -35,7 +35,7 @@ const (
 	overtakings      phaseName = "deliveries inside a call"      // a rival's delivery in each gap of each call
 	lockWaits        phaseName = "a lock wait"                   // one measurement
 	timeZones        phaseName = "time zones"                    // a few plans in each of two zones
-	recordNames      phaseName = "the names of records"          // one plan
+	recordNames      phaseName = "the names of records"          // a few plans for each key that names another one's record
 	stepped          phaseName = "random calls"                  // Plans random plans
 	concurrent       phaseName = "random calls at once"          // a fifth as many
 	chaos            phaseName = "network faults"                // a fifth as many, and one for each class even if the time is over
@@ -71,7 +71,7 @@ func (g *Campaign) phases() (firstRound, furtherRound []phase) {
 		{overtakings, g.searchesOnServer() && isFirstShard, search.inPool(search.overtakeCalls)},
 		{lockWaits, g.searchesOnServer() && isFirstShard, search.inPool(search.measureLease)},
 		{timeZones, g.triesZones() && isFirstShard, g.tryZones},
-		{recordNames, g.searchesOnServer() && isFirstShard && !g.spoiled, g.findSharedName},
+		{recordNames, g.searchesOnServer() && isFirstShard && !g.spoiled, g.tryCollidingKeys},
 	}
 	random := []phase{
 		{stepped, c.HasTier(plan.Stepped), g.runRandom(plan.Stepped)},

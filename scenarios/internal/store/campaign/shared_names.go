@@ -10,9 +10,12 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
 )
 
-// findSharedName reads the names of a message's records in Redis, because two keys may lead to one name.
-func (g *Campaign) findSharedName(ctx context.Context, total *Totals, _ time.Time) error {
+// tryCollidingKeys reads the names of a message's records in Redis, and sends each key that leads to one of them.
+func (g *Campaign) tryCollidingKeys(ctx context.Context, total *Totals, until time.Time) error {
 	seen, err := g.traceAlone(ctx, handwritten.LifeOfMessage(g.Planner.Profile).Plan)
+	if err != nil {
+		return err
+	}
 	const placeholder = "<id>"
 	var texts []string
 	for step, call := range seen.calls {
@@ -23,8 +26,10 @@ func (g *Campaign) findSharedName(ctx context.Context, total *Totals, _ time.Tim
 			}
 		}
 	}
-	total.mu.Lock()
-	defer total.mu.Unlock()
-	total.sharedName = statement.RemarkOnSharedName(texts, placeholder)
-	return err
+	var cases []handwritten.Case
+	for _, key := range statement.CollidingKeys(texts, placeholder) {
+		prefix, suffix, _ := strings.Cut(key, placeholder)
+		cases = append(cases, handwritten.CollidingKeys(g.Planner.Profile, prefix, suffix)...)
+	}
+	return g.runAllCases(ctx, total, cases, until)
 }

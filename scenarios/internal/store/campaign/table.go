@@ -105,8 +105,6 @@ func (g *Campaign) conditionOf(cause model.Cause, t *Totals) string {
 		return "not tried inside a call"
 	case cause == model.StoreError && p.HasServer && !t.requestTimedOut:
 		return "the kit cannot time out this client"
-	case cause == rows.UnusualKey:
-		return t.sharedName
 	}
 	return ""
 }

@@ -41,7 +41,6 @@ type Totals struct {
 	effectFailed    bool                 // inside a call
 	contextEnded    bool                 // before a call
 	requestTimedOut bool
-	sharedName      string // a remark; see [Campaign.findSharedName]
 	payloads        otherPayloads
 }
 

@@ -45,6 +45,7 @@ type Plugged struct {
 // Plug is a handle of package adapters, which documents the methods.
 type Plug interface {
 	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string)
+	StatedContract() model.Contract
 	Infallible() string
 	Ages() (data, leases bool)
 	WhyNotAged() string
