@@ -15,7 +15,7 @@ import (
 
 const root = ".."
 
-// allowedVariables lists the allowed global variables by folder and name, with the reason. The tests also check that no
+// allowedVariables lists the allowed global variables and init functions by folder and name, with the reason. The tests also check that no
 // code writes to them. Error values, embedded files and interface assertions are always allowed.
 func allowedVariables() map[string]string {
 	const (
@@ -25,6 +25,7 @@ func allowedVariables() map[string]string {
 	)
 	const server = "one server for all tests of a process; it ends with the process"
 	return map[string]string{
+		"ci/testlevel.init":                                  "one import lets all tests of a package skip without their server",
 		"scenarios/pgtest.server":                            server,
 		"scenarios/rabbittest.server":                        server,
 		"scenarios/redistest.server":                         server,
@@ -154,7 +155,10 @@ func findState(files []source, allow map[string]string) (found []string, used ma
 		for _, d := range f.syntax.Decls {
 			switch d := d.(type) {
 			case *ast.FuncDecl:
-				if d.Name.Name == "init" && d.Recv == nil {
+				key := path.Dir(f.name) + "." + d.Name.Name
+				if allow[key] != "" {
+					used[key] = true
+				} else if d.Name.Name == "init" && d.Recv == nil {
 					found = append(found, f.name+": func init is not allowed; call a function where you need it")
 				}
 			case *ast.GenDecl:

@@ -4,10 +4,12 @@
 //
 // The server is the first of these that is available ([Kind]):
 //   - an existing server, whose address is in the environment or in [Options];
-//   - a container, if the environment or [Options] name an image and Docker answers;
+//   - a container, if the environment or [Options] name an image; without that container, the server is absent;
 //   - a private process, started from a server binary on this machine;
 //   - a container of the default image, if Docker answers;
-//   - miniredis inside the test process, if there is no other Redis.
+//   - miniredis inside the test process, if there is no other Redis and EFFECTONCE_REQUIRE leaves Redis out.
+//
+// A test fails if its server is absent. With EFFECTONCE_REQUIRE=none, or with a list of other servers, it is skipped.
 //
 // [Server.Description] says which one was taken. Standard error shows the progress of a pull or a slow start, a failed one, and a
 // warning if the server is not of the named image.
@@ -77,15 +79,15 @@ import (
 type (
 	// Kind says how a Server is provided.
 	Kind = server.Kind
-	// Options choose the server. The zero value takes a private process. For Redis it falls back to miniredis. Settings are
-	// extra settings for a private server, such as "max_connections=50".
+	// Options choose the server. The zero value takes a private process. Settings are extra settings for a private
+	// server, such as "max_connections=50".
 	Options = server.Options
 	// Server is a running server. Its method DSN returns the connection string, and Close stops it. The fields Kill, Restart,
 	// Pause, Resume, Stop, Starve and Advance are functions; one that this server does not support is nil.
 	Server = server.Server
 	// Absent is the error for a server that is not available. Its text says what to install or to set.
 	Absent = server.Absent
-	// Shared is one server for many tests. Need returns it or skips the test, and Close stops it.
+	// Shared is one server for many tests. Need returns it or ends the test, and Close stops it.
 	Shared = server.Shared
 	// TB is the part of testing.TB that Shared.Need uses.
 	TB = server.TB
@@ -111,7 +113,7 @@ const (
 // The environment variables that FromEnv reads.
 const (
 	EnvBackend       = server.EnvBackend       // dsn, process or docker: allow only this kind of server
-	EnvRequire       = server.EnvRequire       // postgres, redis, mariadb, rabbitmq, separated by commas: fail if one is missing
+	EnvRequire       = server.EnvRequire       // none, or the only servers whose absence fails a test, separated by commas
 	EnvPostgresDSN   = server.EnvPostgresDSN   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = server.EnvRedisURL      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = server.EnvMariaDBDSN    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
@@ -139,12 +141,13 @@ func Share(open func(context.Context, Options) (*Server, error)) *Shared { retur
 // not work.
 func Postgres(ctx context.Context, o Options) (*Server, error) { return pgserver.Open(ctx, o) }
 
-// Redis returns a Redis server. Without redis-server and Docker it returns miniredis, unless a real Redis is forced or
-// required. The error is an [Absent] if none is available, and another one if the server does not work.
+// Redis returns a Redis server. If Redis is not required (see Options.Require), it returns miniredis on a machine without
+// redis-server and Docker. The error is an [Absent] if no server is available, and another one if the server does not work.
 func Redis(ctx context.Context, o Options) (*Server, error) {
 	s, err := redisserver.Open(ctx, o)
-	var absent *Absent
-	if errors.As(err, &absent) && !absent.Required && o.Force == "" && len(o.Settings) == 0 {
+	absent, isAbsent := errors.AsType[*Absent](err)
+	anyServerWillDo := o.Force == "" && o.RedisImage == "" && len(o.Settings) == 0
+	if isAbsent && !absent.Required && anyServerWillDo {
 		reason, _, _ := strings.Cut(absent.Remedy, "\n") // a Description has one line
 		return startMiniredis(reason)
 	}

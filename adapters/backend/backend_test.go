@@ -10,6 +10,7 @@ import (
 )
 
 func TestAbsentServerErrorSaysWhatToInstall(t *testing.T) {
+	t.Setenv(EnvRequire, "none")
 	nowhere := t.TempDir()
 	for _, c := range []struct {
 		name string

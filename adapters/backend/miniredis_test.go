@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,15 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
+
+func TestMiniredisNeedsPermission(t *testing.T) {
+	t.Setenv(EnvRequire, "")
+	for name, o := range map[string]Options{"default": {}, "named image": {Require: []string{"none"}, RedisImage: "redis:9"}} {
+		if _, err := Redis(t.Context(), server.SearchOnly(o, t.TempDir())); !errors.Is(err, ErrAbsent) {
+			t.Errorf("%s: got %v, want an Absent", name, err)
+		}
+	}
+}
 
 func TestMiniredisReplacesMissingRedis(t *testing.T) {
 	s, err := Redis(t.Context(), server.SearchOnly(Options{Require: []string{NamePostgres}}, t.TempDir()))

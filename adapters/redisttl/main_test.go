@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
+	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 )
 
 // realRedis is a real Redis server, shared by all tests of the package and started by the first one that needs it. It

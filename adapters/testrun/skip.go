@@ -41,9 +41,9 @@ type Test interface {
 	Errorf(format string, args ...any)
 }
 
-// RecordSkip leaves a skip file below EFFECTONCE_OUT if the test ends as skipped. If the test passes, the file of an earlier skip
-// is removed. An empty reason is for a test that skips itself, because package testing does not reveal the text of t.Skip.
-// Of several calls in one test, the last one gives the reason.
+// RecordSkip leaves a skip file below EFFECTONCE_OUT. A reason says that the test ends without its server, as a skip or as a failure.
+// Without a reason, the file is written only if the test skips itself; package testing does not reveal the text of t.Skip.
+// If the test passes, the file of an earlier skip is removed. Of several calls in one test, the last one gives the reason.
 func RecordSkip(t Test, reason string) {
 	t.Helper()
 	out := os.Getenv("EFFECTONCE_OUT")
@@ -55,7 +55,8 @@ func RecordSkip(t Test, reason string) {
 		t.Errorf("effectonce: find EFFECTONCE_OUT: %v", err)
 		return
 	}
-	if reason == "" {
+	lacksServer := reason != ""
+	if !lacksServer {
 		reason = "the test called t.Skip; go test -v shows why"
 	}
 	s := skip{Format: skipFormat, Test: t.Name(), Package: importPath, Reason: hideSecrets(reason), Time: time.Now().UTC()}
@@ -66,7 +67,7 @@ func RecordSkip(t Test, reason string) {
 	t.Cleanup(func() {
 		t.Helper()
 		switch {
-		case t.Skipped():
+		case lacksServer || t.Skipped():
 			s.Runs = runsOf(t.Name())
 			if err := s.write(path); err != nil {
 				t.Errorf("effectonce: the gate will miss that this test was skipped: %v; set EFFECTONCE_OUT to a writable folder", err)

@@ -84,7 +84,7 @@ func TestResultPrintsItsRemedy(t *testing.T) {
 func (s *userModule) mustPassOrSkip(command, want string) (output string) {
 	s.t.Helper()
 	out, err := s.run(command)
-	if strings.Contains(out, "the test was skipped") {
+	if lacksServer(out) {
 		s.t.Skip(out)
 	}
 	if err != nil || !strings.Contains(out, want) {
@@ -106,7 +106,7 @@ func TestReadmeWrapper(t *testing.T) {
 	}
 	// As for a user, go test must not complete go.mod by itself.
 	out, err := s.run(`export EFFECTONCE_SEED=1 GOFLAGS="$GOFLAGS -mod=readonly"; ` + command[1])
-	if strings.Contains(out, "the test was skipped") {
+	if lacksServer(out) {
 		t.Skip(out)
 	}
 	if err == nil {

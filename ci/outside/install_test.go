@@ -220,14 +220,8 @@ func shownCommands(t *testing.T, page, begin string) string {
 	return begin + commands
 }
 
-// withoutServer checks that the handler's test skips without Postgres, unless the listing or a setting requires one.
+// withoutServer checks that the handler's test fails without Postgres.
 func (s *userModule) withoutServer() {
 	s.t.Helper()
-	const missing = "EFFECTONCE_BACKEND=dsn EFFECTONCE_POSTGRES_DSN= "
-	code, result := 0, "--- SKIP: TestOrders"
-	if strings.Contains(readFile(s.t, filepath.Join(s.dir, "orders_test.go")), "scenarios.MustRun(") {
-		code, result = 1, "--- FAIL: TestOrders"
-	}
-	s.expect(missing+"EFFECTONCE_REQUIRE= go test -v .", code, result)
-	s.expect(missing+"EFFECTONCE_REQUIRE=postgres go test .", 1, "--- FAIL: TestOrders")
+	s.expect("EFFECTONCE_BACKEND=dsn EFFECTONCE_POSTGRES_DSN= EFFECTONCE_REQUIRE= go test .", 1, "--- FAIL: TestOrders", "EFFECTONCE_REQUIRE=none")
 }

@@ -19,6 +19,9 @@ func checkLibpq(t *testing.T, version string) {
 	s.useServersOfCaller()
 	s.mustBuild("go mod edit -require github.com/lib/pq@" + version)
 	out, _ := s.run("EFFECTONCE_ONLY=handwritten EFFECTONCE_COMPLETE=0 go test -count=1 -json .") // some must fail
+	if lacksServer(out) {
+		t.Skip(out)
+	}
 	results := resultsOf(out)
 	for _, want := range []struct {
 		test, action, text string
@@ -35,11 +38,8 @@ func checkLibpq(t *testing.T, version string) {
 	} {
 		t.Run(want.test, func(t *testing.T) {
 			got := results[want.test]
-			switch got.action {
-			case "":
+			if got.action == "" {
 				t.Fatalf("the test did not run:\n%s", out)
-			case "skip":
-				t.Skip(got.output)
 			}
 			if got.action != want.action || !strings.Contains(got.output, want.text) {
 				t.Errorf("%s, want %s with %q:\n%s", got.action, want.action, want.text, got.output)

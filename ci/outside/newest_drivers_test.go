@@ -48,8 +48,9 @@ func TestNewestDrivers(t *testing.T) {
 	s.env = append(s.env, "EFFECTONCE_SEED=1", "EFFECTONCE_KEEP=0", "TMPDIR="+os.TempDir()) // the servers' users must read certificates there
 	s.mustBuild("go mod edit -require " + strings.Join(newestDrivers(), " -require "))
 
-	s.expect("EFFECTONCE_ONLY=handwritten EFFECTONCE_COMPLETE=0 go test -count=1 ./...", 0)
+	s.mustPassOrSkip("EFFECTONCE_ONLY=handwritten EFFECTONCE_COMPLETE=0 go test -count=1 ./...", "ok")
 
+	s.env = append(s.env, "EFFECTONCE_REQUIRE="+os.Getenv("EFFECTONCE_REQUIRE"))
 	var packages, tests []string
 	for folder, pattern := range needNewDriver() {
 		packages = append(packages, "github.com/effectonce/effectonce/"+folder)

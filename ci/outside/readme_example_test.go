@@ -32,7 +32,7 @@ func TestReadmeHandlers(t *testing.T) {
 	pages := readFile(t, manual+"handler.md") + readFile(t, manual+"loop.md")
 	gate := shownCommands(t, readFile(t, manual+"ci.md"), "runs=")
 	out, err := s.run("set -e; export EFFECTONCE_COMPLETE=1 GOFLAGS=\"$GOFLAGS -v\"\n" + gate + "\ncp -R \"$runs\" copied")
-	if strings.Contains(out, "--- SKIP: ") {
+	if lacksServer(out) {
 		t.Skip(out)
 	}
 	if err != nil || !strings.Contains(out, "3 reports read; 3 pass.") {
@@ -73,7 +73,7 @@ func TestReadmeStore(t *testing.T) {
 	s := newReadmeModule(t, "lock_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_SEED=1 go test -count=1 -run '^TestLock$' .")
-	if strings.Contains(out, "the test was skipped") {
+	if lacksServer(out) {
 		t.Skip(out)
 	}
 	if err == nil {
@@ -151,14 +151,14 @@ func TestStoresAndPatterns(t *testing.T) {
 		"outbox.go", "outbox_test.go")
 	s.useServersOfCaller()
 	out, err := s.run("EFFECTONCE_OUT=runs go test -count=1 -v .")
-	skipped := strings.Count(out, "the test was skipped, so it has checked nothing")
-	if skipped > 0 && skipped == strings.Count(out, "--- FAIL: ") { // only MustRun has failed, because this machine lacks a server
-		out = strings.ReplaceAll(out, "--- FAIL: ", "--- SKIP: ")
-	} else if err != nil {
+	if lacksServer(out) {
+		t.Skip(out)
+	}
+	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, pattern := range []string{"TestProviderKey", "TestOutbox"} {
-		if !strings.Contains(out, pattern+": pass, ") && !strings.Contains(out, "--- SKIP: "+pattern) {
+		if !strings.Contains(out, pattern+": pass, ") {
 			t.Errorf("%s did not run:\n%s", pattern, out)
 		}
 	}
@@ -173,10 +173,6 @@ func TestStoresAndPatterns(t *testing.T) {
 	} {
 		_, printed, _ := strings.Cut(out, "=== RUN   "+test+"\n")
 		printed, _, _ = strings.Cut(printed, "=== RUN   ")
-		if strings.Contains(printed, "--- SKIP: "+test) {
-			t.Logf("%s was skipped:\n%s", test, printed)
-			continue
-		}
 		page := regexp.MustCompile(`file://(\S+)`).FindStringSubmatch(printed)
 		if page == nil {
 			t.Fatalf("%s names no page:\n%s", test, printed)
@@ -195,12 +191,18 @@ func TestStoresAndPatterns(t *testing.T) {
 	}
 }
 
-// useServersOfCaller lets the module's tests use the same servers as this test.
+// useServersOfCaller lets the module's tests use the same servers as this test. They fail without one; see lacksServer.
 func (s *userModule) useServersOfCaller() {
 	for _, name := range []string{"EFFECTONCE_BACKEND", "EFFECTONCE_POSTGRES_DSN", "EFFECTONCE_POSTGRES_IMAGE", "EFFECTONCE_REDIS_URL", "EFFECTONCE_REDIS_IMAGE",
-		"EFFECTONCE_MARIADB_DSN", "EFFECTONCE_RABBITMQ_URL", "EFFECTONCE_REQUIRE"} {
+		"EFFECTONCE_MARIADB_DSN", "EFFECTONCE_RABBITMQ_URL"} {
 		s.env = append(s.env, name+"="+os.Getenv(name))
 	}
+}
+
+// lacksServer reports whether a module's test has failed for a missing server that this run does not require.
+func lacksServer(out string) bool {
+	missing := regexp.MustCompile(`backend: no (\w+): `).FindStringSubmatch(out)
+	return missing != nil && !strings.Contains(os.Getenv("EFFECTONCE_REQUIRE"), missing[1])
 }
 
 func TestPrintedCommandsReproduceFailure(t *testing.T) {

@@ -2,6 +2,9 @@
 //
 // Plain go test runs the tests that call none of [CI], [Alone] and [Long]. The variable TEST_EFFECTONCE_LEVEL raises the level to ci or
 // long. Without the variable, -run takes the highest level, so a test that you name is never skipped.
+//
+// A test binary that imports this package skips the tests whose server is missing, unless EFFECTONCE_REQUIRE is set. The tests
+// of a user fail in that case, but those of a clone must pass on any machine.
 package testlevel
 
 import (
@@ -18,6 +21,13 @@ const (
 	ci    = "ci"
 	long  = "long"
 )
+
+func init() {
+	const requireVariable = "EFFECTONCE_REQUIRE"
+	if os.Getenv(requireVariable) == "" {
+		os.Setenv(requireVariable, "none")
+	}
+}
 
 // TB is the part of testing.TB that this package uses.
 type TB interface {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 	"github.com/effectonce/effectonce/scenarios"
 )
 

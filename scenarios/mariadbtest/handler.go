@@ -65,7 +65,7 @@ import (
 var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, a private process
-// or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
+// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
 //
 // schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
 //
@@ -77,7 +77,7 @@ func Handler[DB *sql.DB | string | scenarios.Address](t testing.TB, schema strin
 	return Database[DB](t, schema).Handler(open)
 }
 
-// Database finds or starts MariaDB, and applies schema to a new database. Without a server it skips the test.
+// Database finds or starts MariaDB, and applies schema to a new database. Without a server it fails the test.
 // [scenarios.Database] lists the methods of the result.
 func Database[DB *sql.DB | string | scenarios.Address](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()

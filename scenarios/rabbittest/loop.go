@@ -14,7 +14,7 @@
 //	}
 //
 // The loop declares its own exchanges and queues. The server is the one that EFFECTONCE_RABBITMQ_URL names, a private process, or
-// a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
+// a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
 //
 // A proxy puts a random prefix before each exchange and queue, which leaves 217 bytes for a queue's name. So your real queues
 // are out of reach, and their policies do not apply. A policy that matches all names does apply. The kit overrides that

@@ -82,7 +82,7 @@ import (
 var server = redisserver.Pool()
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, a private process
-// or a container. Without any, the test is skipped and says what to install; see [scenarios.MustRun].
+// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
 //
 // open makes the handler of one worker, with a client of its own. The client has selected an empty logical database. On an
 // existing server, EFFECTONCE_REDIS_DATABASE chooses another one. There the kit refuses writes to keys that the test did not create,
@@ -92,7 +92,7 @@ func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios
 	return Database(t).Handler(open)
 }
 
-// Database finds or starts Redis, and gives each worker a go-redis client. Without a server it skips the test.
+// Database finds or starts Redis, and gives each worker a go-redis client. Without a server it fails the test.
 // [scenarios.Database] lists the methods of the result.
 //
 // When a worker ends, its commands fail with [redis.ErrClosed]. The channel of a subscription stays open until your code closes it.

@@ -60,12 +60,9 @@ func TestFailedStartIsShownWithItsCauseFirst(t *testing.T) {
 	}
 
 	needInstalledRedis(t)
-	description, shown, err := describe(t, backend.RealRedis, o)
-	if err != nil || !strings.Contains(description, "a private process") {
-		t.Errorf("got %q, %v; want the installed server", description, err)
-	}
-	if !strings.Contains(shown, "WARNING") || !strings.Contains(shown, "the licence has expired") {
-		t.Errorf("the replacement is not shown with its cause: %q", shown)
+	description, _, err := describe(t, backend.RealRedis, o)
+	if !errors.Is(err, backend.ErrAbsent) {
+		t.Errorf("got %q, %v; want no server in place of the image", description, err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/internal/connstring"
+	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 )
 
 var causes = map[string]string{

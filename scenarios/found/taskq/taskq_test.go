@@ -10,6 +10,7 @@ import (
 	"github.com/go-redis/redis/v8"
 	"github.com/vmihailenco/taskq/v3"
 
+	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )

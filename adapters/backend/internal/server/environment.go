@@ -8,7 +8,7 @@ import (
 // The environment variables that FromEnv reads.
 const (
 	EnvBackend       = "EFFECTONCE_BACKEND"        // dsn, process or docker: allow only this kind of server
-	EnvRequire       = "EFFECTONCE_REQUIRE"        // postgres, redis, mariadb, separated by commas: fail if one is missing
+	EnvRequire       = "EFFECTONCE_REQUIRE"        // none, or the only servers whose absence fails a test, separated by commas
 	EnvPostgresDSN   = "EFFECTONCE_POSTGRES_DSN"   // address of an existing Postgres, as pgx reads it
 	EnvRedisURL      = "EFFECTONCE_REDIS_URL"      // address of an existing Redis, redis:// or rediss://
 	EnvMariaDBDSN    = "EFFECTONCE_MARIADB_DSN"    // address of an existing MariaDB or MySQL, as go-sql-driver reads it
@@ -18,6 +18,9 @@ const (
 	EnvRabbitMQImage = "EFFECTONCE_RABBITMQ_IMAGE" // the same for RabbitMQ
 	EnvRabbitMQURL   = "EFFECTONCE_RABBITMQ_URL"   // address of an existing RabbitMQ, amqp://
 )
+
+// requireNone is the value of EnvRequire that lets each test skip if its server is missing.
+const requireNone = "none"
 
 // EnvPull says whether a missing image is pulled, in the words of docker run --pull.
 const (
@@ -29,7 +32,7 @@ const (
 // Env returns environment variables with which another process on this machine reaches the same server through FromEnv.
 // Never print them: they may hold a password.
 func (s *Server) Env() []string {
-	return []string{EnvBackend + "=" + string(KindDSN), EnvRequire + "=", addressVariable(s.Name) + "=" + s.dsn}
+	return []string{EnvBackend + "=" + string(KindDSN), EnvRequire + "=" + requireNone, addressVariable(s.Name) + "=" + s.dsn}
 }
 
 // addressVariable names the variable with the address of an existing server.
@@ -49,6 +52,7 @@ func FromEnv() (Options, error) { return fromEnv(os.Getenv) }
 func fromEnv(getenv func(string) string) (Options, error) {
 	o := Options{
 		Force:         Kind(getenv(EnvBackend)),
+		Require:       splitList(getenv(EnvRequire)),
 		PostgresDSN:   getenv(EnvPostgresDSN),
 		RedisURL:      getenv(EnvRedisURL),
 		MariaDBDSN:    getenv(EnvMariaDBDSN),
@@ -59,13 +63,18 @@ func fromEnv(getenv func(string) string) (Options, error) {
 		RabbitMQImage: getenv(EnvRabbitMQImage),
 		pull:          getenv(EnvPull),
 	}
-	if list := getenv(EnvRequire); list != "" {
-		for name := range strings.SplitSeq(list, ",") {
-			o.Require = append(o.Require, strings.TrimSpace(name))
-		}
-	}
 	if err := Validate(o); err != nil {
 		return Options{}, err
 	}
 	return o, nil
+}
+
+func splitList(list string) (names []string) {
+	if list == "" {
+		return nil
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		names = append(names, strings.TrimSpace(name))
+	}
+	return names
 }

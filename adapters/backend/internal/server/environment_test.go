@@ -23,6 +23,7 @@ func TestInvalidVariableIsNamedInError(t *testing.T) {
 		{EnvPostgresImage, "postgres:17,redis:8", `"postgres:17,redis:8"`},
 		{EnvRedisImage, "-v", `"-v"`},
 		{EnvRequire, "postgres,mysql", `"mysql"`},
+		{EnvRequire, "none,redis", `"none"`},
 		{EnvRequire, "postgres,,redis", `""`},
 	} {
 		_, err := fromEnv(environment(c.name, c.value))

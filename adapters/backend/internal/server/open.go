@@ -99,19 +99,15 @@ func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, e
 	return s, explainShortage(err)
 }
 
-// openNamedImage falls back to an installed server.
+// openNamedImage never takes another server, because a verdict can depend on the version.
 func (by Opener) openNamedImage(ctx context.Context, o Options) (*Server, error) {
-	cause := "no Docker engine answers"
-	if hasEngine(ctx, o) {
-		s, err := by.startInContainer(ctx, o)
-		if err == nil || ctx.Err() != nil {
-			return s, err
-		}
-		cause = containerFailure(err)
+	otherServer := "To test on another server, unset " + imageDefaultsOf(by.Name).variable + "."
+	if !hasEngine(ctx, o) {
+		return nil, by.noContainer(o, "the image "+o.namedImage(by.Name)+" needs Docker, and no engine answers", otherServer)
 	}
-	s, err := by.OpenProcess(ctx, o, cause)
-	if absent, isAbsent := errors.AsType[*Absent](err); isAbsent {
-		return nil, by.noContainer(o, cause, absent)
+	s, err := by.startInContainer(ctx, o)
+	if err != nil && ctx.Err() == nil {
+		return nil, by.noContainer(o, containerFailure(err), otherServer)
 	}
 	return s, err
 }
@@ -128,14 +124,14 @@ func (by Opener) openInstalled(ctx context.Context, o Options) (*Server, error) 
 	}
 	s, err = by.startInContainer(ctx, o)
 	if err != nil {
-		return nil, by.noContainer(o, containerFailure(err), absent)
+		return nil, by.noContainer(o, containerFailure(err), "Without Docker: "+absent.Remedy)
 	}
 	return s, nil
 }
 
-// noContainer returns the error for a skip. It also shows it, because the user expects a container and go test prints only ok.
-func (by Opener) noContainer(o Options, cause string, notInstalled *Absent) error {
-	err := Missing(o, by.Name, cause+"\nWithout Docker: "+notInstalled.Remedy)
+// noContainer returns an [Absent]. It also shows it, because the user expects a container, and go test prints only ok after a skip.
+func (by Opener) noContainer(o Options, cause, alternative string) error {
+	err := Missing(o, by.Name, cause+"\n"+alternative)
 	warn(err.Error())
 	return err
 }

@@ -21,7 +21,6 @@ func TestUnusedImageIsNamed(t *testing.T) {
 	}
 	opener := Opener{Name: NameRedis, Start: installed, Connect: func(ctx context.Context, _ string) (*Server, error) { return installed(ctx, Options{}) }}
 	for reason, o := range map[string]Options{
-		"no Docker engine answers":                {},
 		"settings need a private process":         {Settings: []string{"appendonly=yes"}},
 		EnvRedisURL + " names an existing server": {RedisURL: "redis://127.0.0.1:1"},
 	} {
@@ -39,10 +38,26 @@ func TestUnusedImageIsNamed(t *testing.T) {
 	}
 }
 
+func TestNamedImageHasNoReplacement(t *testing.T) {
+	withoutDocker(t)
+	t.Setenv(EnvRequire, "")
+	installed := func(context.Context, Options) (*Server, error) { return &Server{Name: NameRedis}, nil }
+	_, err := Opener{Name: NameRedis, Start: installed}.Open(t.Context(), Options{RedisImage: "redis:9"})
+	absent, isAbsent := errors.AsType[*Absent](err)
+	if !isAbsent || !absent.Required {
+		t.Fatalf("got %v, want a required server that is absent", err)
+	}
+	for _, want := range []string{"the image redis:9 needs Docker", "unset " + EnvRedisImage, EnvRequire + "=none"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("the error lacks %q: %v", want, err)
+		}
+	}
+}
+
 func TestWithoutDockerEveryWayOutIsNamed(t *testing.T) {
 	withoutDocker(t)
 	missing := func(_ context.Context, o Options) (*Server, error) { return nil, Missing(o, NameRedis, "install it") }
-	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{})
+	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{Require: []string{requireNone}})
 	if !errors.Is(err, ErrAbsent) || !strings.Contains(err.Error(), "install it, or start Docker\nThen run go test with -count=1") {
 		t.Error(err)
 	}
@@ -58,7 +73,7 @@ func TestDockerWithoutServerKeepsTheSkip(t *testing.T) {
 		}
 	}
 	missing := func(_ context.Context, o Options) (*Server, error) { return nil, Missing(o, NameRedis, "install it") }
-	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{})
+	_, err := Opener{Name: NameRedis, Start: missing}.Open(t.Context(), Options{Require: []string{requireNone}})
 	if absent, is := errors.AsType[*Absent](err); !is || absent.Required || !strings.Contains(err.Error(), "no network") {
 		t.Error(err)
 	}

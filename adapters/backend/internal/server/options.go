@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -28,22 +29,22 @@ const (
 	NameRabbitMQ = "rabbitmq"
 )
 
-// Options choose the server. The zero value takes a private process. For Redis it falls back to miniredis.
+// Options choose the server. The zero value takes a private process.
 type Options struct {
 	// Force allows only this kind: KindDSN, KindProcess or KindDocker. Empty: an existing server if an address is
 	// given, else a container if an image is named, else a process, else a container of the default image.
 	Force Kind
-	// Require lists servers (NamePostgres, NameRedis, NameMariaDB) that must be available: a missing one fails the test instead
-	// of skipping it. Miniredis does not count as Redis here.
+	// Require lists the servers whose absence fails a test, or has only the word "none". A test skips without one of the others,
+	// and Redis falls back to miniredis. Empty: the list in EFFECTONCE_REQUIRE, or else all servers.
 	Require []string
 	// PostgresDSN, RedisURL and MariaDBDSN are the addresses of existing servers; empty: there is none. They may hold
 	// passwords, so this package keeps them out of every text it makes.
 	PostgresDSN string
 	RedisURL    string
 	MariaDBDSN  string
-	// PostgresImage, RedisImage and MariaDBImage come before an installed server. If one gives no container, the installed server
-	// is taken with a warning. Empty: postgres:17, redis:8.0 and mariadb:11.8, or the image that ci/image/build makes if the Docker
-	// engine has only that. A missing image is pulled.
+	// PostgresImage, RedisImage and MariaDBImage come before an installed server. If one gives no container, its server is absent.
+	// Empty: postgres:17, redis:8.0 and mariadb:11.8, or the image that ci/image/build makes if the Docker engine has only that.
+	// A missing image is pulled.
 	PostgresImage string
 	RedisImage    string
 	MariaDBImage  string
@@ -89,10 +90,8 @@ func Validate(o Options) error {
 	if o.Force == KindDocker && len(o.Settings) > 0 {
 		return fmt.Errorf("backend: settings %q need a private process, but %s=%s asks for a container", o.Settings, EnvBackend, o.Force)
 	}
-	for _, name := range o.Require {
-		if name != NamePostgres && name != NameRedis && name != NameMariaDB && name != NameRabbitMQ {
-			return fmt.Errorf("backend: %s names %q; it knows only postgres, redis, mariadb and rabbitmq", EnvRequire, name)
-		}
+	if err := validateRequire(o.required()); err != nil {
+		return err
 	}
 	for variable, image := range map[string]string{EnvPostgresImage: o.PostgresImage, EnvRedisImage: o.RedisImage, EnvMariaDBImage: o.MariaDBImage, EnvRabbitMQImage: o.RabbitMQImage} {
 		if strings.ContainsAny(image, ", \t\n") || strings.HasPrefix(image, "-") {
@@ -106,6 +105,26 @@ func Validate(o Options) error {
 		return fmt.Errorf("backend: StartTimeout %v is negative", o.StartTimeout)
 	}
 	return nil
+}
+
+func validateRequire(names []string) error {
+	if slices.Equal(names, []string{requireNone}) {
+		return nil
+	}
+	for _, name := range names {
+		if addressVariable(name) == "" {
+			return fmt.Errorf("backend: %s names %q; it must be %s, or a list of postgres, redis, mariadb and rabbitmq", EnvRequire, name, requireNone)
+		}
+	}
+	return nil
+}
+
+// required returns the list of Options.Require or of the environment. An empty list stands for all servers.
+func (o Options) required() []string {
+	if len(o.Require) > 0 {
+		return o.Require
+	}
+	return splitList(os.Getenv(EnvRequire))
 }
 
 // StartTimeout returns the limit for the start of one server.
@@ -127,29 +146,36 @@ func (o Options) refuseSettings(server, given string) error {
 // ErrAbsent matches every [Absent] in errors.Is.
 var ErrAbsent = errors.New("backend: server absent")
 
-// Absent is the error for a server that is not available. Its text says what to install or to set. A test skips on
-// it, unless Required is set.
+// Absent is the error for a server that is not available. Its text says what to install or to set. A test fails on
+// it if Required is set, and skips otherwise.
 type Absent struct {
 	Server   string // NamePostgres, NameRedis or NameMariaDB
-	Required bool   // Options.Require names the server: the test fails instead of skipping
+	Required bool   // see Options.Require; by default each server is required
 	Remedy   string
 }
 
 // cacheAdvice ends the text of each skip, because Go's test cache does not see a new server.
 const cacheAdvice = "\nThen run go test with -count=1, because Go may have cached this result."
 
+// skipAdvice ends the text of each failure.
+const skipAdvice = "\nTo skip the test instead, set " + EnvRequire + "=" + requireNone + ", or list only the servers that are required there."
+
 // Error names the server and the remedy.
 func (a *Absent) Error() string {
 	if a.Required {
-		return fmt.Sprintf("backend: no %s, but %s requires it: %s", a.Server, EnvRequire, a.Remedy)
+		return a.cause() + skipAdvice
 	}
-	return fmt.Sprintf("backend: no %s: %s%s", a.Server, a.Remedy, cacheAdvice)
+	return a.cause() + cacheAdvice
 }
+
+func (a *Absent) cause() string { return fmt.Sprintf("backend: no %s: %s", a.Server, a.Remedy) }
 
 // Is makes errors.Is(err, ErrAbsent) true.
 func (a *Absent) Is(target error) bool { return target == ErrAbsent }
 
 // Missing returns an Absent for a server that cannot be started.
 func Missing(o Options, server, remedy string) error {
-	return &Absent{Server: server, Required: slices.Contains(o.Require, server), Remedy: remedy}
+	required := o.required()
+	isRequired := len(required) == 0 || slices.Contains(required, server)
+	return &Absent{Server: server, Required: isRequired, Remedy: remedy}
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -103,16 +102,18 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// Need returns the server and logs its description. If the server is not available, Need skips the test and says what to
-// install; if the environment requires the server, the test fails. Every other error fails the test, too. A skipped test
-// leaves a file for the gate below EFFECTONCE_OUT.
+// Need returns the server and logs its description. If the server is not available, Need fails the test and says what to
+// install; if EFFECTONCE_REQUIRE leaves that server out, the test is skipped. Both leave a file for the gate below
+// EFFECTONCE_OUT. Every other error fails the test, too.
 func (s *Shared) Need(t TB) *Server {
 	t.Helper()
 	server, err := s.Get()
-	var absent *Absent
+	absent, isAbsent := errors.AsType[*Absent](err)
+	if isAbsent {
+		recordSkip(t, absent.cause())
+	}
 	switch {
-	case errors.As(err, &absent) && !absent.Required:
-		recordSkip(t, strings.TrimSuffix(err.Error(), cacheAdvice))
+	case isAbsent && !absent.Required:
 		t.Skip(err)
 	case err != nil:
 		t.Fatal(err)

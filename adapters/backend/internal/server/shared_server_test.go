@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 )
 
 func TestSharedServerStartsOnceAndEndsWithClose(t *testing.T) {
