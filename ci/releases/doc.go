@@ -1,4 +1,4 @@
-// Package releases tests that the names of earlier releases still work, and that what they stored opens whole.
+// Package releases tests that the documented names of the release baccaebc exist, and that what any release stored opens whole.
 //
 // The code of each release wrote its folder in testdata; only the white space of the JSON and its absolute paths are removed.
 // The SQL files are dumps of a store at the commits a30c713 (schema 2) and 2a45bca (schema 4). The files logs.txt and plans.txt
@@ -21,6 +21,10 @@
 //
 // The folder d9c26a98 also comes from real runs. Its logs.txt, histories.txt and plans.txt have each word that the release
 // added, but only some verdicts depend on that word. The release changed no table or Redis key.
+//
+// The folder baccaebc has what that release added, from real runs. Three inputs are made up: the search's field "unsteady" in the
+// run of that name, the plan with renewal=failed, and the log with pool-exhausted. The run relay is judged again but not replayed. The
+// release changed no table or Redis key. Its documented_names.txt lists the names that its user docs show or lead to.
 //
 // Never write these files anew. Add a folder for the next release instead.
 package releases

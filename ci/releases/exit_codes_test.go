@@ -51,3 +51,31 @@ func TestStoredReportsKeepTheirExitCodes(t *testing.T) {
 		}
 	}
 }
+
+// Each code is the one that the gate of baccaebc gave. A case that depends on a default of the gate states that flag.
+func TestGateReadsFilesOfRelease(t *testing.T) {
+	testlevel.CI(t, "it builds the gate")
+	gate := buildGate(t)
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"token", 0, "1 pass"},
+		{"timeout open race blocked relay", 1, "5 violated"},
+		{"-policy gate.policy token", 0, "1 pass"},
+		{"-policy gate.policy unsteady", 1, "accepts the risk LateWorker"},
+		{"-complete unsteady", 4, "is a partial pass"},
+		{"-complete=false unsteady", 0, "1 pass"},
+		{"-promised StaleClaimRefused token", 0, "1 pass"},
+		{"-baseline token -fail-if-worse token", 0, "Nothing got worse"},
+		{"skips", 2, "EFFECTONCE_REDIS_URL is not set"},
+	} {
+		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(c.args)...)
+		cmd.Dir = "testdata/baccaebc"
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != c.code || !strings.Contains(string(out), c.says) {
+			t.Errorf("gate %s: %v, want exit code %d and %q:\n%s", c.args, err, c.code, c.says, out)
+		}
+	}
+}

@@ -126,6 +126,11 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 		{"af1a86c7/keys", both, foldsCase, nil},
 		{"d9c26a98/gives-up", both, savesWithRequest, nil},
 		{"d9c26a98/body", both, ignoresBody, []scenarios.Option{scenarios.KeepsApart(scenarios.OtherBody)}},
+		{"baccaebc/timeout", both, takesTimeoutForSuccess, nil},
+		{"baccaebc/open", []string{"plan.txt"}, claimsAfterTimeout, lateWorker},
+		{"baccaebc/race", []string{"plan.txt"}, looksFirst, nil},
+		{"baccaebc/blocked", []string{"plan.txt"}, marksForEver, nil},
+		{"baccaebc/relay", nil, nil, nil},
 	} {
 		t.Run(c.run, func(t *testing.T) {
 			then := decoded[checker.Report](t, c.run+"/report.json")
@@ -159,7 +164,7 @@ func verdictLine(r checker.Report) string {
 
 // The line before each log has the verdict and the invariants that its release found.
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98") {
+	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98", "baccaebc") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := model.ParseDeliveryLog(text)
 		must(t, err)
@@ -171,7 +176,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 
 // Each history has a word that its release added.
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
-	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98") {
+	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98", "baccaebc") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := model.Parse(text)
 		must(t, err)
@@ -190,6 +195,7 @@ func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
 		"357ec4e1/file", "357ec4e1/repeat",
 		"af1a86c7/wrapper", "af1a86c7/open", "af1a86c7/repeats",
 		"d9c26a98/claims", "d9c26a98/silent", "d9c26a98/middleware",
+		"baccaebc/token", "baccaebc/unsteady",
 	} {
 		then := decoded[checker.Report](t, run+"/report.json")
 		now := then
@@ -214,7 +220,7 @@ func TestStoredWithdrawnViolationStaysWithdrawn(t *testing.T) {
 }
 
 func TestStoredExperimentsOpen(t *testing.T) {
-	for _, release := range []string{"2a45bca", "d8dfd00"} {
+	for _, release := range []string{"2a45bca", "d8dfd00", "baccaebc"} {
 		e := decoded[scenarios.Experiment](t, release+"/experiment.json")
 		if e.Messages != 200 || len(e.Wrong()) > 0 || !strings.Contains(e.String(), e.Rows[0].Semantics) {
 			t.Errorf("%s: got\n%s", release, e)

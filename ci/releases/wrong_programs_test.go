@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -394,4 +395,45 @@ func ignoresBody(t *testing.T) scenarios.Harness { return replaysByKey(t, contex
 // savesWithRequest does not save the response if the client has given up.
 func savesWithRequest(t *testing.T) scenarios.Harness {
 	return replaysByKey(t, func(ctx context.Context) context.Context { return ctx })
+}
+
+// takesTimeoutForSuccess is an inbox that acknowledges a message after a timeout. It returns each other error.
+func takesTimeoutForSuccess(t *testing.T) scenarios.Harness {
+	return pgtest.Handler(t, `CREATE TABLE inbox (id text PRIMARY KEY)`, func(db *pgxpool.Pool) scenarios.Handler {
+		return func(ctx context.Context, m scenarios.Message) error {
+			err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
+				mark, err := tx.Exec(ctx, `INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING`, m.ID)
+				if err != nil || mark.RowsAffected() == 0 {
+					return err
+				}
+				return m.ApplyTx(ctx, tx)
+			})
+			if errors.Is(err, context.DeadlineExceeded) {
+				return nil
+			}
+			return err
+		}
+	})
+}
+
+// setIfNew takes a request that has timed out for a success.
+func setIfNew(ctx context.Context, client *redis.Client, key string, lease time.Duration) (bool, error) {
+	isNew, err := client.SetNX(ctx, key, "running", lease).Result()
+	if os.IsTimeout(err) && ctx.Err() == nil {
+		return true, nil
+	}
+	return isNew, err
+}
+
+// claimsAfterTimeout is a store that fails open if its server does not answer in time.
+func claimsAfterTimeout(t *testing.T) scenarios.Harness {
+	const lease, ttl = 30 * time.Second, 24 * time.Hour
+	return redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
+		return scenarios.ByKey{Lease: lease, TTL: ttl,
+			Begin: func(ctx context.Context, c scenarios.Call) (bool, error) {
+				return setIfNew(ctx, client, c.Key(), lease)
+			},
+			Complete: func(ctx context.Context, c scenarios.Call) error { return client.Set(ctx, c.Key(), "done", ttl).Err() },
+		}
+	})
 }
