@@ -66,7 +66,7 @@ func TestEachPackageHasPart(t *testing.T) {
 func TestPartOfReleasesHasItsTests(t *testing.T) {
 	const count = `grep -h -o '^func Test\w*' ci/outside/*_test.go | cut -c6- | grep -c -E "$tests_of_releases"`
 	if found := strings.TrimSpace(inScript(t, count)); found != "2" {
-		t.Errorf("tests_of_releases matches %s tests, want the programs and the baselines", found)
+		t.Errorf("tests_of_releases matches %s tests, want the listings and the baseline", found)
 	}
 }
 

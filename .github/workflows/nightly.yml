@@ -27,7 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the checks compare with the releases
+          fetch-depth: 0 # the listings of the release come from git
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod

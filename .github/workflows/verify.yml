@@ -61,7 +61,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the checks compare with the releases
+          fetch-depth: 0 # staticcheck and the listings of the release need the history
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod

@@ -5,33 +5,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-// BenchmarkListings runs each test of the last release's manual against that release, and then against today's kit.
+// BenchmarkListings runs each test of the release's manual against the release, and then against today's kit.
 func BenchmarkListings(b *testing.B) {
-	all := programs()
-	release := all[len(all)-1].release
-	tree := treeOf(b, release)
+	tree := treeOfRelease(b)
 	today, err := filepath.Abs("../..")
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, p := range []program{
-		{name: "stores", listings: "dedup", files: []string{storesOfManual}, without: filesOfMiddleware(), wrong: "TestLock"},
-		{name: "middleware", listings: "dedup", files: []string{storesOfManual}, without: filesOfFirstStore(), sample: []string{"TestMiddleware"}},
-		{name: "handlers", listings: "orders"},
-		{name: "relay", module: "ci/outside/testdata/outbox"},
-	} {
+	for _, p := range append(programs(), watermill()) {
+		if p.settings != nil || p.pythonModules != "" || p.wrong != nil {
+			continue // a job worker takes many minutes, a process needs Python, and a wrong listing fails
+		}
 		b.Run(p.name, func(b *testing.B) {
 			files, tests := p.filesIn(b, tree)
-			if p.sample != nil {
-				tests = p.sample
-			}
-			tests = slices.DeleteFunc(tests, isJobWorker) // each takes many minutes
 			before, after := buildAgainst(b, tree, files), buildAgainst(b, today, files)
 			for _, test := range tests {
 				b.Run(test+"/"+release, func(b *testing.B) { measureTest(b, before, test) })
@@ -41,7 +32,14 @@ func BenchmarkListings(b *testing.B) {
 	}
 }
 
-func isJobWorker(test string) bool { return test == "TestStream" || test == "TestJobs" }
+// watermill is the relay and the subscriber that the manual links to.
+func watermill() program {
+	sources := map[string]string{}
+	for _, name := range []string{"go.mod", "go.sum", "shop.go", "right_forwarder_test.go", "right_subscriber_test.go"} {
+		sources[name] = "ci/outside/testdata/outbox/" + name
+	}
+	return program{name: "watermill", linked: sources}
+}
 
 // buildAgainst returns the folder of a module, which has the test binary listings.test.
 func buildAgainst(b *testing.B, kit string, files map[string]string) (dir string) {

@@ -1,11 +1,11 @@
 package outside_test
 
 import (
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,8 +13,11 @@ import (
 	"testing"
 )
 
-// treeOf unpacks a release.
-func treeOf(t testing.TB, release string) (dir string) {
+// release is the commit whose user docs are promised to keep working.
+const release = "baccaebc"
+
+// treeOfRelease unpacks the release.
+func treeOfRelease(t testing.TB) (dir string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), "git", "cat-file", "-e", release).CombinedOutput(); err != nil {
 		t.Skipf("this test needs the repository's history (git fetch --unshallow): %v %s", err, out)
@@ -26,77 +29,46 @@ func treeOf(t testing.TB, release string) (dir string) {
 	return dir
 }
 
-// filesIn reads the program from its release, and lists its right tests.
+// filesIn reads the program's files from the release, and lists its tests.
 func (p program) filesIn(t testing.TB, tree string) (files map[string]string, tests []string) {
-	files = listingsIn(t, tree)
-	maps.DeleteFunc(files, func(_, text string) bool { return packageOf(text) != p.listings })
-	for _, name := range matching(t, tree, p.files) {
-		files[filepath.Base(name)] = readFile(t, filepath.Join(tree, name))
+	files = map[string]string{}
+	for _, page := range p.pages {
+		for name, text := range shownFiles(t, filepath.Join(tree, page)) {
+			files[path.Join(p.folder, name)] = text
+		}
 	}
-	for _, name := range matching(t, tree, p.folders) {
-		files[name] = readFile(t, filepath.Join(tree, name))
+	for name, source := range p.linked {
+		files[name] = readFile(t, filepath.Join(tree, source))
 	}
-	if p.module != "" {
-		files = filesBelow(t, filepath.Join(tree, p.module), "")
+	if p.only != nil {
+		return files, p.only
 	}
-	for _, name := range p.without {
-		delete(files, name)
-	}
+	testFunction := regexp.MustCompile(`(?m)^func (Test\w+)\(t `)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if filepath.Dir(name) == "." && strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "wrong_") {
-			for _, found := range regexp.MustCompile(`(?m)^func (Test\w+)\(t `).FindAllStringSubmatch(files[name], -1) {
-				if found[1] != p.wrong {
-					tests = append(tests, found[1])
-				}
-			}
+		for _, found := range testFunction.FindAllStringSubmatch(files[name], -1) {
+			tests = append(tests, found[1])
 		}
 	}
 	return files, tests
 }
 
 // checkOut makes a module of the program.
-func (p program) checkOut(t *testing.T) (s *userModule, tests []string) {
-	files, tests := p.filesIn(t, treeOf(t, p.release))
-	if len(tests)+len(p.commands) == 0 {
-		t.Fatal("the program has nothing to run")
-	}
+func (p program) checkOut(t *testing.T, tree string) (s *userModule, tests []string) {
+	files, tests := p.filesIn(t, tree)
 	s = newModule(t, files)
 	s.useServersOfCaller()
-	s.env = append(s.env, fmt.Sprint("EFFECTONCE_PLANS=", p.plans), "EFFECTONCE_SEED=1", "EFFECTONCE_KEEP=0")
-	s.env = append(s.env, p.settings...)
+	s.env = append(s.env, "EFFECTONCE_SEED=1", "EFFECTONCE_KEEP=0")
 	return s, tests
 }
 
-// commandsOf returns the commands that run after the tests.
-func (p program) commandsOf(t *testing.T) []string {
-	if !p.gate {
-		return p.commands
-	}
-	readme := readFile(t, filepath.Join(treeOf(t, p.release), "README.md"))
-	gate := regexp.MustCompile(`(?m)^(go build -o gate|\./gate|go tool gate) .*$`).FindAllString(readme, -1)
-	if len(gate) == 0 {
-		t.Fatal("the README does not show how to run the gate")
-	}
-	return append(gate, p.commands...)
-}
-
-// listingsIn returns the Go files that the pages of a release show.
-func listingsIn(t testing.TB, tree string) map[string]string {
+// gateOf returns the gate's command on a page of the release. It reads the reports in $runs.
+func gateOf(t *testing.T, page string) string {
 	t.Helper()
-	var pages []string
-	for name, text := range filesBelow(t, tree, ".md") {
-		if regexp.MustCompile(listing).MatchString(text) {
-			pages = append(pages, filepath.Join(tree, name))
-		}
+	command := regexp.MustCompile(`(?m)^go tool gate .*$`).FindString(readFile(t, page))
+	if command == "" {
+		t.Fatalf("%s does not show how to run the gate", page)
 	}
-	slices.Sort(pages) // the manual's version of a file replaces the README's
-	return shownFiles(t, pages...)
-}
-
-func packageOf(source string) string {
-	_, after, _ := strings.Cut("\n"+source, "\npackage ")
-	name, _, _ := strings.Cut(after, "\n")
-	return name
+	return command
 }
 
 func filesBelow(t testing.TB, dir, suffix string) map[string]string {
@@ -112,16 +84,4 @@ func filesBelow(t testing.TB, dir, suffix string) map[string]string {
 		t.Fatal(err)
 	}
 	return files
-}
-
-func matching(t testing.TB, dir string, patterns []string) (names []string) {
-	t.Helper()
-	for _, pattern := range patterns {
-		found, err := fs.Glob(os.DirFS(dir), pattern)
-		if len(found) == 0 {
-			t.Fatalf("the release has no %s: %v", pattern, err)
-		}
-		names = append(names, found...)
-	}
-	return names
 }
