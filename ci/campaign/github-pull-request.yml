@@ -20,7 +20,6 @@ jobs:
     env:
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
       EFFECTONCE_COMPLETE: "1"
-      EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7

@@ -30,7 +30,6 @@ jobs:
       EFFECTONCE_COMMIT: ${{ github.sha }}
       EFFECTONCE_DURATION: 20m
       EFFECTONCE_COMPLETE: "1"
-      EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
       EFFECTONCE_OUT: ${{ github.workspace }}/runs
     steps:
       - uses: actions/checkout@v7

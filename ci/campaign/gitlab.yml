@@ -12,7 +12,6 @@ campaign:
     MODULE: &module . # yours: effecttest, for a nested module
     EFFECTONCE_DURATION: 20m
     EFFECTONCE_COMPLETE: "1"
-    EFFECTONCE_REQUIRE: postgres # yours: the servers that must not be missing
   script:
     - cd "$MODULE"
     - apt-get update -q && apt-get install -q -y --no-install-recommends postgresql

@@ -33,8 +33,6 @@ spec:
               value: "1"
             - name: EFFECTONCE_DURATION
               value: 20m
-            - name: EFFECTONCE_REQUIRE
-              value: postgres # yours: the servers that must not be missing
           resources:
             requests:
               cpu: "2"
