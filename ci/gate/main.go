@@ -3,7 +3,7 @@
 //
 //	runs=$(mktemp -d)
 //	EFFECTONCE_OUT=$runs go test -count=1 ./...
-//	go tool gate -complete -forbid-skips -promised NoLostEffect -require TestStore,TestDo "$runs"
+//	go tool gate -promised NoLostEffect -require TestStore,TestDo "$runs"
 //
 // The flag -require takes the names of tests. The flag -promised takes invariants, which the comment of model.InvariantID explains.
 // Each store's test must have checked them, and no test may accept a cell that violates one.
@@ -18,16 +18,16 @@
 // The summary begins with each file or rule that the command line has turned off. Each test's verdict and effect count follow, and
 // the invariants that were checked. The details are folded, and left out on a terminal.
 //
-// The summary names each test that the kit saw skip. Such a test satisfies neither -require nor a baseline, even if the folder
-// has an earlier report of it. Apart from that, a skip changes the exit code only under -forbid-skips.
+// The gate refuses a partial pass and a skipped test. The flags -complete=false and -forbid-skips=false allow them. Even then, a
+// skipped test satisfies neither -require nor a baseline, also if the folder has an earlier report of it.
 //
 // Exit codes:
 //   - 0: every report passed
 //   - 1: violated: a report has a violation, or a waiver or a risk that the rules forbid; or a promised invariant was not checked
 //   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, a flag or the policy file is wrong,
-//     or a test was skipped under -forbid-skips
+//     or a test was skipped
 //   - 3: undecided: the checker reached a time limit
-//   - 4: inconclusive: a run did too little, as a partial pass does under -complete, or its process died
+//   - 4: inconclusive: a run did too little, as a partial pass does, or its process died
 //
 // go tool passes the code on. go run turns every failure into 1.
 package main
@@ -133,9 +133,9 @@ func parse(args []string) (*options, error) {
 	flags.SetOutput(io.Discard) // run prints the error
 	o := &options{flags: flags}
 	flags.Func("require", "`TEST,...` that must have a report; a test with a Harness.Name goes by that name", list(&o.policy.require))
-	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 to accept the replay of one plan or history")
-	flags.BoolVar(&o.policy.complete, "complete", false, "every pass must be complete; a partial one, or one that does not say, is inconclusive")
-	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", false, "fail if a test was skipped, for example because it found no server")
+	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 and -complete=false to accept the replay of one plan or history")
+	flags.BoolVar(&o.policy.complete, "complete", true, "every pass must be complete; -complete=false allows a partial pass, and a replay")
+	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", true, "no test may be skipped; -forbid-skips=false allows that")
 	flags.Func("forbid-risk", "`RISK,...` that no test may accept; also AtLeastOnce, CompletesByKey, LosesOnCrash, WindowFromClaim and Cap", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
 	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; its pass names those that are", list(&o.policy.promised))

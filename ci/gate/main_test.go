@@ -37,8 +37,17 @@ func build(m *testing.M) int {
 	return m.Run()
 }
 
-// gate runs the gate in a folder.
+// allowPartial is for the reports that these tests make up. They have no scope, so none of them shows a complete pass.
+const allowPartial = "-complete=false"
+
+// gate runs the gate in a folder, and allows a partial pass.
 func gate(t *testing.T, dir string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	return strictGate(t, dir, append([]string{allowPartial}, args...)...)
+}
+
+// strictGate runs the gate with no other flags than these.
+func strictGate(t *testing.T, dir string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), command, args...)
 	cmd.Dir = dir

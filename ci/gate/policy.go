@@ -147,7 +147,8 @@ func (p *policy) judge(inputs []input, skipped skips) result {
 	}
 	if p.forbidsSkips {
 		for _, s := range skipped.tests {
-			all.forbiddenSkips = append(all.forbiddenSkips, fmt.Sprintf("%s was skipped, but %s forbids that", s.name(), p.source("forbid-skips", "")))
+			const format = "%s was skipped, but %s forbids that. To allow it, use -forbid-skips=false or the policy line allow-skips"
+			all.forbiddenSkips = append(all.forbiddenSkips, fmt.Sprintf(format, s.name(), p.source("forbid-skips", "")))
 		}
 	}
 	for i := range all.rows {
@@ -223,10 +224,11 @@ func (p *policy) row(in input) row {
 	} else if counts.Operations == 0 {
 		object(inconclusive, "ran no operation")
 	}
+	const toAllow = ". To allow it, use -complete=false or the policy line allow-partial"
 	if p.complete && r.report.Completeness == checker.Partial {
-		object(inconclusive, "is a partial pass, but %s demands a complete one", p.source("complete", ""))
+		object(inconclusive, "is a partial pass, but %s demands a complete one"+toAllow, p.source("complete", ""))
 	} else if p.complete && r.report.Scope == nil {
-		object(inconclusive, "does not show that its pass is complete, which %s demands; only a whole run with this release can", p.source("complete", ""))
+		object(inconclusive, "does not show that its pass is complete, which %s demands; only a whole run with this release can"+toAllow, p.source("complete", ""))
 	}
 	return r
 }

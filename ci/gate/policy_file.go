@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,13 +21,12 @@ import (
 //
 //	# rules for the gate
 //	require postgres
-//	complete
-//	forbid-skips
 //	min-plans 200
 //	promised StaleClaimRefused
 //	allow-waiver NoEarlySteal until 2027-03-31: the old consumer ignores leases, ticket 12
 //
-// A flag on the command line replaces all lines of its name.
+// The lines allow-partial and allow-skips stand for -complete=false and -forbid-skips=false. A flag on the command line replaces
+// all of its lines.
 
 // readPolicyFile reads the rules of a file. today is for the end dates of waivers.
 func readPolicyFile(path string, today time.Time) (*policy, error) {
@@ -38,7 +38,8 @@ func readPolicyFile(path string, today time.Time) (*policy, error) {
 }
 
 func parsePolicy(path, text string, today time.Time) (*policy, error) {
-	p := &policy{lines: map[string]string{}}
+	p := &policy{complete: true, forbidsSkips: true, lines: map[string]string{}}
+	var rules []string // of the lines so far
 	number := 0
 	for line := range strings.Lines(textfile.Decode(text)) {
 		number++
@@ -49,14 +50,20 @@ func parsePolicy(path, text string, today time.Time) (*policy, error) {
 		rule, value := textfile.CutWord(line)
 		at := fmt.Sprintf("%s:%d", path, number)
 		name, err := p.readRule(rule, value, at, today)
-		if first := p.lines[rule+" "+name]; err == nil && first != "" {
-			err = fmt.Errorf("%s says the same; delete one of the two lines", first)
+		flag := cmp.Or(map[string]string{"allow-partial": "complete", "allow-skips": "forbid-skips"}[rule], rule)
+		if first := p.lines[flag+" "+name]; err == nil && first != "" {
+			says := "the opposite"
+			if slices.Contains(rules, rule) {
+				says = "the same"
+			}
+			err = fmt.Errorf("%s says %s; delete one of the two lines", first, says)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
-		p.lines[rule], p.lines[rule+" "+name] = path, at
-		p.written = append(p.written, policyLine{at, rule, line})
+		p.lines[flag], p.lines[flag+" "+name] = path, at
+		p.written = append(p.written, policyLine{at, flag, line})
+		rules = append(rules, rule)
 	}
 	if len(p.lines) == 0 {
 		return nil, fmt.Errorf("%s:%d: the file has no rule; write one, such as %q", path, max(1, number), examples()["require"])
@@ -68,6 +75,9 @@ func parsePolicy(path, text string, today time.Time) (*policy, error) {
 func (p *policy) readRule(rule, value, at string, today time.Time) (name string, err error) {
 	if example := examples()[rule]; example != "" && example != rule && value == "" {
 		return "", fmt.Errorf("%s has no value; write it behind the name, such as %q", rule, example)
+	}
+	if examples()[rule] == rule && withoutComment(" "+value) != "" {
+		return "", fmt.Errorf("%s takes no value; the lines allow-partial and allow-skips turn the defaults off", rule)
 	}
 	switch rule {
 	case "require":
@@ -86,16 +96,11 @@ func (p *policy) readRule(rule, value, at string, today time.Time) (name string,
 			return "", err
 		}
 		return value, p.validate()
-	case "complete":
-		if p.complete = true; withoutComment(" "+value) != "" {
-			return "", errors.New("complete takes no value; delete the line to accept a partial pass")
-		}
+	case "complete", "allow-partial":
+		p.complete = rule == "complete"
 		return "", nil
-	case "forbid-skips":
-		if withoutComment(" "+value) != "" {
-			return "", errors.New("forbid-skips takes no value; delete the line to accept skipped tests")
-		}
-		p.forbidsSkips = true
+	case "forbid-skips", "allow-skips":
+		p.forbidsSkips = rule == "forbid-skips"
 		return "", nil
 	case "min-plans":
 		value = withoutComment(value)
@@ -149,7 +154,7 @@ func examples() map[string]string {
 	return map[string]string{
 		"require": "require postgres", "min-plans": "min-plans 200", "promised": "promised StaleClaimRefused",
 		"complete": "complete", "allow-waiver": "allow-waiver NoEarlySteal until 2027-03-31: the reason", "forbid-risk": "forbid-risk LateWorker",
-		"forbid-skips": "forbid-skips",
+		"forbid-skips": "forbid-skips", "allow-partial": "allow-partial", "allow-skips": "allow-skips",
 	}
 }
 

@@ -110,7 +110,7 @@ func TestSummaryBeginsWithRulesThatAreOff(t *testing.T) {
 		{[]string{"-policy", "strict", "-policy", "lax"}, []string{"-policy strict, because only the last -policy counts"}},
 		{[]string{"-policy", ""}, []string{"-policy, because its value is empty"}},
 		{[]string{"-policy", "strict", "-policy="}, []string{"-policy strict, because only the last -policy counts", "-policy, because its value is empty"}},
-		{[]string{"-complete", "-complete=false"}, []string{"-complete true, because only the last -complete counts"}},
+		{[]string{"-forbid-skips", "-forbid-skips=false"}, []string{"-forbid-skips true, because only the last -forbid-skips counts"}},
 		{[]string{"-policy", "strict", "-require", "shop", "-min-plans", "2"}, []string{
 			"strict:1 (require bank), because the flag -require replaces it",
 			"strict:2 (min-plans 9000 # all of them), because the flag -min-plans replaces it",

@@ -39,7 +39,7 @@ func putRun(t *testing.T, folder, test, store string) {
 func wantGate(t *testing.T, args string, code outcome, says ...string) {
 	t.Helper()
 	var stdout, stderr strings.Builder
-	if got := run(strings.Fields(args), &stdout, &stderr); got != code {
+	if got := run(strings.Fields(allowPartial+" "+args), &stdout, &stderr); got != code {
 		t.Errorf("gate %s: %s, want %s:\n%s%s", args, got, code, &stdout, &stderr)
 	}
 	for _, text := range says {
@@ -57,13 +57,19 @@ func inFolderWithSkip(t *testing.T) {
 	putSkip(t, shopFolder+"TestOrders/effectonce-skip.json", skip{Test: "TestOrders", Reason: "no postgres"})
 }
 
-func TestSkipFailsOnlyIfForbidden(t *testing.T) {
+func TestSkipIsRefusedByDefault(t *testing.T) {
 	inFolderWithSkip(t)
 	const named = "## Skipped tests\n\n- `TestOrders of example.com/shop`: `no postgres`\n"
 	put(t, "gate.policy", "forbid-skips # all servers are installed\n")
 	put(t, "wrong.policy", "forbid-skips no\n")
-	wantGate(t, "runs", pass, named, "1 report read; 1 pass. Exit code 0. **Skipped tests: 1.**")
-	wantGate(t, "runs "+shopFolder, pass, "Skipped tests: 1.")
+	put(t, "lax.policy", "allow-skips # no Redis on this runner\n")
+	put(t, "other.policy", "min-plans 2\n")
+	wantGate(t, "runs", unusable, named, "use -forbid-skips=false or the policy line allow-skips")
+	wantGate(t, "-policy other.policy runs", unusable, "but -forbid-skips forbids that")
+	wantGate(t, "-policy lax.policy runs", pass, named)
+	wantGate(t, "-policy lax.policy -forbid-skips runs", unusable, "lax.policy:1 (allow-skips # no Redis on this runner), because the flag -forbid-skips")
+	wantGate(t, "-forbid-skips=false runs", pass, named, "1 report read; 1 pass. Exit code 0. **Skipped tests: 1.**")
+	wantGate(t, "runs "+shopFolder, unusable, "Skipped tests: 1.")
 	wantGate(t, "-forbid-skips runs", unusable, named, "TestOrders of example.com/shop was skipped, but -forbid-skips forbids that")
 	wantGate(t, "-forbid-skips "+shopFolder+"TestEmails", pass)
 	wantGate(t, "-policy gate.policy runs", unusable, "but gate.policy:1 forbids that")
@@ -81,12 +87,12 @@ func TestSkipSatisfiesNeitherRequireNorBaseline(t *testing.T) {
 	inFolderWithSkip(t)
 	putRun(t, "before/1", "TestOrders", "TestOrders")
 	for range 2 {
-		wantGate(t, "-require TestOrders runs", unusable, "asks for one; its test was skipped")
-		wantGate(t, "-baseline before runs", pass, "TestOrders of example.com/shop: was skipped now")
-		wantGate(t, "-baseline before -fail-if-worse runs", inconclusive)
+		wantGate(t, "-forbid-skips=false -require TestOrders runs", unusable, "asks for one; its test was skipped")
+		wantGate(t, "-forbid-skips=false -baseline before runs", pass, "TestOrders of example.com/shop: was skipped now")
+		wantGate(t, "-forbid-skips=false -baseline before -fail-if-worse runs", inconclusive)
 		putRun(t, shopFolder+"TestOrders/1", "TestOrders", "TestOrders") // the second round has an earlier report
 	}
-	wantGate(t, "runs", pass, "pass, **skipped since**")
+	wantGate(t, "-forbid-skips=false runs", pass, "pass, **skipped since**")
 }
 
 func TestSkipOutdatesOnlyReportsOfItsTest(t *testing.T) {
@@ -94,8 +100,8 @@ func TestSkipOutdatesOnlyReportsOfItsTest(t *testing.T) {
 	putRun(t, shopFolder+"TestOrders_inbox/1", "TestOrders/inbox", "subtest")
 	putRun(t, shopFolder+"TestOrdersLate/1", "TestOrdersLate", "longer")
 	putRun(t, "other-job/example.com/shop/TestOrders/1", "TestOrders", "elsewhere")
-	wantGate(t, "-require subtest runs", unusable, "the report of an earlier run does not count")
-	wantGate(t, "-require longer,elsewhere runs other-job", pass)
+	wantGate(t, "-forbid-skips=false -require subtest runs", unusable, "the report of an earlier run does not count")
+	wantGate(t, "-forbid-skips=false -require longer,elsewhere runs other-job", pass)
 }
 
 func TestSkipOutdatesLinkToLatestRun(t *testing.T) {
@@ -104,8 +110,8 @@ func TestSkipOutdatesLinkToLatestRun(t *testing.T) {
 	if err := os.Symlink("example.com/shop/TestOrders/1", "runs/TestOrders"); err != nil {
 		t.Skip(err)
 	}
-	wantGate(t, "-require TestOrders runs/TestOrders", unusable, "its test was skipped")
-	wantGate(t, "-require TestOrders runs/TestOrders/report.json", unusable, "its test was skipped")
+	wantGate(t, "-forbid-skips=false -require TestOrders runs/TestOrders", unusable, "its test was skipped")
+	wantGate(t, "-forbid-skips=false -require TestOrders runs/TestOrders/report.json", unusable, "its test was skipped")
 }
 
 func TestSkippedShardOutdatesTheSum(t *testing.T) {
@@ -116,9 +122,9 @@ func TestSkippedShardOutdatesTheSum(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wantGate(t, "-require orders runs", pass)
+	wantGate(t, "-forbid-skips=false -require orders runs", pass)
 	putSkip(t, "runs/2/example.com/shop/TestOrders/effectonce-skip-2-of-2.json", skip{Test: "TestOrders", Shard: "2/2"})
-	wantGate(t, "-require orders runs", unusable, "TestOrders of example.com/shop, shard 2/2")
+	wantGate(t, "-forbid-skips=false -require orders runs", unusable, "TestOrders of example.com/shop, shard 2/2")
 }
 
 func TestBrokenSkipFileIsUnusable(t *testing.T) {
@@ -145,6 +151,6 @@ func TestTextOfSkipStaysText(t *testing.T) {
 		annotation = " title=effectonce%3A skipped::TestOrders/<b>` of example.com/shop: 100 %25\\n::error::@all\n"
 		line       = "- <code>TestOrders&#47;&#60;b&#62;&#96; of example&#46;com&#47;shop</code>: <code>100 &#37;&#92;n&#58;&#58;error&#58;&#58;&#64;all</code>\n"
 	)
-	wantGate(t, "runs", pass, "::warning"+annotation, line)
-	wantGate(t, "-forbid-skips runs", unusable, "::error"+annotation, line)
+	wantGate(t, "-forbid-skips=false runs", pass, "::warning"+annotation, line)
+	wantGate(t, "runs", unusable, "::error"+annotation, line)
 }
