@@ -229,11 +229,13 @@ type Counts struct {
 	CompletedByOthers  int `json:"completions_by_key_of_others"`
 	AcceptedFromOthers int `json:"completions_by_key_of_others_accepted"`
 	// LateRedeliveries counts the redeliveries of handled messages after their dedup window. LateRepeated of them repeated
-	// the effect, which is no violation.
+	// the effect, which is no violation. A handler has only LateRepeated, as a part of Unavoidable.
 	LateRedeliveries int `json:"redeliveries_after_window"`
 	LateRepeated     int `json:"redeliveries_after_window_repeated"`
 	// Unavoidable counts the repeated effects of handlers that no handler could have prevented.
 	Unavoidable int `json:"unavoidable_repeats,omitempty"`
+	// Dropped counts the messages that a loop has skipped without an effect or a dead letter, as SkipsPoison allows.
+	Dropped int `json:"dropped_messages,omitempty"`
 	// ChaosFaults counts the faults that fired in a store's chaos tier. Unlike Faults, it includes those between two calls, such
 	// as a lost acknowledgement.
 	ChaosFaults int `json:"chaos_faults,omitempty"`
@@ -265,6 +267,7 @@ func (c *Counts) Add(d Counts) {
 	c.LateRedeliveries += d.LateRedeliveries
 	c.LateRepeated += d.LateRepeated
 	c.Unavoidable += d.Unavoidable
+	c.Dropped += d.Dropped
 	c.ChaosFaults += d.ChaosFaults
 	c.addDeprecated(d)
 }

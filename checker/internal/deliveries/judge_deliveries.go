@@ -99,6 +99,12 @@ func (r *judgement) count(l *model.DeliveryLog, m *messagelog.Message) {
 	r.Counts.Keys++
 	r.Counts.Operations += len(m.Deliveries)
 	r.Counts.Unavoidable += forgiven
+	if m.Forgotten != messagelog.Never {
+		r.Counts.LateRepeated += forgiven
+	}
+	if m.Facts.Has(model.MaySkip) && !m.HadEffect() && !m.Aside {
+		r.Counts.Dropped++
+	}
 	switch {
 	case m.RepeatIsExcused, m.MayBeLost, m.MayBeStuck, m.AcceptedPairs != nil, isRefusedForKey(m): // it proves nothing
 	case !m.HadEffect() && (m.Kind == "" || m.Result != nil):
