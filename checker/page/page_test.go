@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -150,6 +151,7 @@ func TestPageOfPass(t *testing.T) {
 	html := rendered(t, &checker.Report{
 		Store: "shop", Verdict: checker.Pass, Counts: checker.Counts{Plans: 1234, LateRedeliveries: 6, LateRepeated: 5},
 		Facts: []string{"leases"}, Missing: []string{"Burier"},
+		Stated: []report.StatedFact{{Name: report.OneUser, Line: "OneUser()"}, {Name: report.LogsDeliveries, Line: `LogsDeliveries("<b>")`}},
 		Matrix: checker.Matrix{
 			{EffectMode: "committed", FaultClass: "clock", Guaranteed: true, Messages: 9}, {EffectMode: "unguarded", FaultClass: "clock", Messages: 9, Repeated: 2, Extra: 2},
 			{EffectMode: "committed", FaultClass: "network", NotTried: "there is no network"},
@@ -161,6 +163,7 @@ func TestPageOfPass(t *testing.T) {
 	for _, want := range []string{
 		"Nothing broke in 1,234 plans.", "9 of 9 once", "2 duplicates of 9", "unguarded *", "there is no network", "SurvivesRestart", "2 of 3", "lease extended", "it is not set",
 		"the store allowed it in 1 of 4 tries", "repeats the effect: 5 of 6", "facts: leases", "missing capabilities: Burier",
+		"the test states OneUser()", "the test states LogsDeliveries(&#34;&lt;b&gt;&#34;)",
 	} {
 		if !strings.Contains(html, want) {
 			t.Errorf("the page lacks %q", want)

@@ -73,6 +73,9 @@ func searched(r *checker.Report) (s section) {
 	if r.Reached[unknownProtocol] > 0 {
 		add("the proxy does not know the server's protocol: it takes a pause for the end of a request, and a handshake for a request")
 	}
+	for _, fact := range r.Stated {
+		add("the test states " + fact.Line)
+	}
 	for i, list := range [][]string{r.Facts, r.Capabilities, r.Missing} {
 		if len(list) > 0 {
 			add([]string{"facts", "capabilities", "missing capabilities"}[i] + ": " + strings.Join(list, ", "))

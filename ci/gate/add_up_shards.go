@@ -18,6 +18,8 @@ func merge(shards []input) input {
 	r.Seconds, r.Toxics, r.Observed, r.RandomPlans = 0, nil, nil, map[string]int{}
 	r.NotReached, r.RuledOut, r.Doubts, r.Withdrawn = nil, nil, nil, nil
 	r.Accepted = nil
+	r.Stated = nil
+	r.Facts = nil
 	r.Table = nil
 	distinct := map[uint64]bool{}
 	for i := range shards {
@@ -51,6 +53,8 @@ func merge(shards []input) input {
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
 		r.Observed = appendNew(r.Observed, one.Observed...)
 		addAccepted(r, one.Accepted)
+		r.Stated = appendNew(r.Stated, one.Stated...)
+		r.Facts = appendNew(r.Facts, one.Facts...)
 		r.Table = r.Table.Add(one.Table...)
 		addUnchecked(r, one.Unchecked)
 		addMatrix(r, one.Matrix)
@@ -180,7 +184,7 @@ func addCoverage(shards []input) *checker.Coverage {
 	return all
 }
 
-func appendNew(all []string, more ...string) []string {
+func appendNew[T comparable](all []T, more ...T) []T {
 	for _, s := range more {
 		if !slices.Contains(all, s) {
 			all = append(all, s)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/report"
 )
 
 // slower is the share of the earlier speed below which a test counts as slower. CI machines differ by a quarter from day to day.
@@ -90,6 +91,15 @@ func newRisks(old, now *checker.Report) (worse []string) {
 	for _, a := range now.Accepted {
 		if !slices.ContainsFunc(old.Accepted, func(known checker.AcceptedRisk) bool { return known.Risk == a.Risk }) {
 			worse = append(worse, fmt.Sprintf("accepts the new risk %s", a))
+		}
+	}
+	var unlisted []report.ServiceFact // earlier releases had these lines, and left them out of their reports
+	if old.Kit != now.Kit && old.Stated == nil {
+		unlisted = []report.ServiceFact{report.OneInstance, report.IDs, report.AcceptsKey, report.RedeliveryWindow, report.OnlyFirstChanges}
+	}
+	for _, fact := range now.Stated {
+		if !slices.Contains(old.Stated, fact) && !slices.Contains(unlisted, fact.Name) {
+			worse = append(worse, "states the new line "+fact.Line)
 		}
 	}
 	return worse

@@ -6,7 +6,7 @@
 //	go tool gate -promised NoLostEffect -require TestStore,TestDo "$runs"
 //
 // The flag -require takes the names of tests. The flag -promised takes invariants, which the comment of model.InvariantID explains.
-// Each store's test must have checked them, and no test may accept a cell that violates one.
+// Each store's test must have checked them, and no test may allow or count the harm of one. A relay may repeat an event.
 //
 // A file in the repository can hold the rules (-policy). The reports of several machines that share a campaign are added up, if
 // each of them had its own EFFECTONCE_SHARD.
@@ -23,7 +23,7 @@
 //
 // Exit codes:
 //   - 0: every report passed
-//   - 1: violated: a report has a violation, or a waiver or a risk that the rules forbid; or a promised invariant was not checked
+//   - 1: violated: a report has a violation, or a waiver or a risk that the rules forbid; or a promised invariant was given up or not checked
 //   - 2: unusable: a report or a shard is missing or unreadable, files contradict each other, a flag or the policy file is wrong,
 //     or a test was skipped
 //   - 3: undecided: the checker reached a time limit
@@ -136,9 +136,9 @@ func parse(args []string) (*options, error) {
 	flags.IntVar(&o.policy.minPlans, "min-plans", defaultMinPlans, "minimum number of distinct plans in each report; use 0 and -complete=false to accept the replay of one plan or history")
 	flags.BoolVar(&o.policy.complete, "complete", true, "every pass must be complete; -complete=false allows a partial pass, and a replay")
 	flags.BoolVar(&o.policy.forbidsSkips, "forbid-skips", true, "no test may be skipped; -forbid-skips=false allows that")
-	flags.Func("forbid-risk", "`RISK,...` that no test may accept; also AtLeastOnce, CompletesByKey, LosesOnCrash, WindowFromClaim and Cap", list(&o.policy.forbidden))
+	flags.Func("forbid-risk", "`RISK,...` that no test may accept; also AtLeastOnce, a fact such as LosesOnCrash, or a stated line such as OneUser", list(&o.policy.forbidden))
 	flags.Func("allow-waiver", "`INVARIANT,...` that a store may waive; all other waivers fail", list(&o.policy.allowed))
-	flags.Func("promised", "`INVARIANT,...` that must be checked for every store; its pass names those that are", list(&o.policy.promised))
+	flags.Func("promised", "`INVARIANT,...` that no test may give up, and that every store's test must check", list(&o.policy.promised))
 	flags.StringVar(&o.policyFile, "policy", "", "`FILE` with these rules, one a line, such as \"require postgres\"; a flag replaces all lines of its name")
 	flags.StringVar(&o.baseline, "baseline", "", "`DIR` with the reports of an earlier run; the summary says what got worse since")
 	flags.BoolVar(&o.failIfWorse, "fail-if-worse", false, "fail if something got worse since the baseline, or if it cannot be read")

@@ -68,6 +68,7 @@ func (r *result) coverage(shown []row) string {
 	}
 	section(&b, "Situations that no plan reached", r.each((*row).missedSituationLines))
 	section(&b, "Accepted risks", r.each((*row).acceptedRiskLines))
+	section(&b, "Stated lines", r.each((*row).statedLines))
 	section(&b, "Waivers", r.each((*row).waiverLines))
 	section(&b, "What was not tried", r.each(func(w *row) []string { return codeLines(w.gaps()) }))
 	section(&b, "Enumerated and observed", r.each(func(w *row) []string { return codeLines(w.scope()) }))
@@ -94,6 +95,13 @@ func (w *row) acceptedRiskLines() (lines []string) {
 		lines = append(lines, a.String())
 	}
 	return codeLines(lines)
+}
+
+func (w *row) statedLines() (lines []string) {
+	for _, fact := range w.report.Stated {
+		lines = append(lines, inlineCode(fact.Line))
+	}
+	return lines
 }
 
 func (w *row) waiverLines() (lines []string) {

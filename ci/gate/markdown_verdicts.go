@@ -42,6 +42,9 @@ func (w *row) headline() string {
 	if n := len(w.report.Accepted); n > 0 {
 		line += fmt.Sprint(", accepted risks: ", n)
 	}
+	if n := len(w.report.Stated); n > 0 {
+		line += fmt.Sprint(", stated lines: ", n)
+	}
 	if n := len(w.waivers); n > 0 {
 		line += fmt.Sprint(", waivers: ", n)
 	}

@@ -60,7 +60,7 @@ type policy struct {
 	minPlans  int
 	complete  bool
 	allowed   []string // invariants that may be waived
-	promised  []string // invariants that must be checked
+	promised  []string // invariants that must be checked, and that no test may give up
 	forbidden []string // risks that no test may accept
 
 	forbidsSkips bool
@@ -187,7 +187,7 @@ func (r *result) adviceFor(store string) string {
 func (p *policy) row(in input) row {
 	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
 	r.isOutdated = in.isOutdated
-	r.remarks = slices.Concat(p.remarksOnPromises(&in.report), p.remarksOnRepeats(&in.report))
+	r.remarks = p.remarksOnPromises(&in.report)
 	r.report.Assess() // from its counts, whatever it says of itself
 	for _, shard := range in.failed {
 		r.failed = append(r.failed, row{path: shard.path, report: shard.report, running: shard.running})
@@ -205,9 +205,9 @@ func (p *policy) row(in input) row {
 	for _, objection := range p.forbiddenRisksIn(&r.report) {
 		object(violated, "%s", objection)
 	}
-	for _, a := range r.report.Accepted {
-		if weakened := invariantWeakenedBy(a.Risk); slices.Contains(p.promised, weakened) {
-			object(violated, "accepts the risk %s, but %s requires %s", a.Risk, p.source("promised", weakened), weakened)
+	for _, name := range p.promised {
+		for _, reason := range reasonsAgainst(model.InvariantID(name), &r.report) {
+			object(violated, "%s, but %s requires %s", reason, p.source("promised", name), name)
 		}
 	}
 	for _, c := range r.report.Unchecked {

@@ -57,6 +57,7 @@ func TestEachExcusingFactCanBeForbidden(t *testing.T) {
 		"CompletesByKey":  {CompletesByKey: "one worker"},
 		"LosesOnCrash":    {LosesOnCrash: true},
 		"WindowFromClaim": {WindowFromClaim: true},
+		"PurgesFailed":    {PurgesFailed: true},
 		"Cap":             {Cap: 1000},
 	}
 	for fact, contract := range contracts {
@@ -83,23 +84,8 @@ func TestUnstatedCapIsForbidden(t *testing.T) {
 	}
 }
 
-func TestForbiddenCellNamesUnavoidableRepeats(t *testing.T) {
-	middleware := handled("TestPayments", "handler")
-	middleware.Table = checker.Table{
-		{When: "a server crashes", Result: checker.RowOnce, Repeats: 3, Cell: model.Doubled.After(model.CrashedWorker)},
-		{When: "the store fails", Result: checker.RowOnce, Repeats: 14}, // an older report has no cell
-		{When: "the work fails", Result: checker.RowOnce, Repeats: 5},
-	}
-	store := ordinaryStore()
-	store.Table = checker.Table{{When: "the store fails", Result: checker.RowOnce, Again: "if Complete failed"}}
-	code, summary, _ := gate(t, writeReports(t, middleware, store), "-forbid-risk", "DoubledAfterStoreError,DoubledAfterCrashedWorker", ".")
-	if code != 0 || strings.Contains(overviewOf(summary), "the work fails") {
-		t.Errorf("exit code %d:\n%s", code, summary)
-	}
-	wantInOverview(t, summary,
-		"`at least 3 of its repeats came when a server crashes`. `-forbid-risk DoubledAfterCrashedWorker` does not forbid that",
-		"`at least 14 of its repeats came when the store fails`. `-forbid-risk DoubledAfterStoreError` does not forbid that",
-		"`when the store fails, the work runs again if Complete failed`. `-forbid-risk DoubledAfterStoreError` does not forbid that")
+func TestForbiddenCellAllowsUnavoidableRepeats(t *testing.T) {
+	wantGate(t, "-forbid-risk DoubledAfterStoreError,DoubledAfterCrashedWorker "+storedRuns+"/d9c26a98/middleware", pass, "164 unavoidable repeats")
 }
 
 func TestSummaryBeginsWithRulesThatAreOff(t *testing.T) {

@@ -63,8 +63,7 @@ func (w *row) startTime() time.Time {
 	return time.Time{}
 }
 
-// remarksOnPromises names the promised invariants that this report has not checked, and that cannot fail it either. The rule reads
-// the list of unchecked invariants. Only a store has that list, and only for the invariants of stores.
+// remarksOnPromises names the promised invariants that this report has not checked, and that cannot fail it either.
 func (p *policy) remarksOnPromises(r *checker.Report) (remarks []string) {
 	for _, invariant := range model.Invariants() {
 		name := string(invariant.ID)
@@ -73,8 +72,10 @@ func (p *policy) remarksOnPromises(r *checker.Report) (remarks []string) {
 		}
 		var reason string
 		switch {
-		case slices.ContainsFunc(r.Accepted, func(a checker.AcceptedRisk) bool { return invariantWeakenedBy(a.Risk) == name }):
+		case reasonsAgainst(invariant.ID, r) != nil:
 			continue // the rule has failed the report
+		case isExempt(invariant.ID, r):
+			reason = "a relay is exempt: it may publish an event again under the same id"
 		case r.OfHandler() && slices.Contains(r.Checked(), invariant.ID):
 			continue // the promise is kept
 		case r.OfHandler():
@@ -85,28 +86,6 @@ func (p *policy) remarksOnPromises(r *checker.Report) (remarks []string) {
 			continue
 		}
 		remarks = append(remarks, fmt.Sprintf("`-promised %s` cannot apply, because %s.", name, reason))
-	}
-	return remarks
-}
-
-// remarksOnRepeats names the repeats that a forbidden cell seems to rule out. The rule is about what a test accepts, and no test has
-// to accept a repeat that no code can prevent.
-func (p *policy) remarksOnRepeats(r *checker.Report) (remarks []string) {
-	for _, row := range r.Table {
-		if row.Result != checker.RowOnce || (row.Repeats == 0 && row.Again == "") {
-			continue
-		}
-		row.Result = string(model.Doubled)
-		rule := p.ruleAgainstCell(cellOf(row))
-		if rule == "" {
-			continue
-		}
-		seen := fmt.Sprintf("at least %d of its repeats came when %s", row.Repeats, row.When)
-		if row.Again != "" {
-			seen = fmt.Sprintf("when %s, the work runs again %s", row.When, row.Again)
-		}
-		const format = "%s. `-forbid-risk %s` does not forbid that, because no code can prevent it."
-		remarks = append(remarks, fmt.Sprintf(format, inlineCode(seen), rule))
 	}
 	return remarks
 }

@@ -51,13 +51,10 @@ func TestRemarkOnOldFailure(t *testing.T) {
 }
 
 func TestRemarkOnPromiseThatCannotApply(t *testing.T) {
-	repeating := handled("TestMails", "handler")
-	repeating.Facts = []string{checker.RepeatsAccepted}
 	for _, c := range []struct {
 		report            checker.Report
 		invariant, reason string
 	}{
-		{repeating, "AtMostOneEffect", "does not show that this test checks"},
 		{handled("TestConsumer", "loop"), "NoEarlySteal", "does not show that this test checks"},
 		{passed("shop"), "KeyOrderKept", "no test of a store checks"},
 	} {

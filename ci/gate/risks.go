@@ -2,51 +2,28 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 )
 
 // One harm can have several names: that of its cell in the table, and that of each risk which excuses it. A rule against a cell
 // applies under all of them.
 
-// atLeastOnce is the rule against the option of that name. No other rule applies to that option.
-const atLeastOnce = "AtLeastOnce"
-
-// excusingFact is a field of a store's contract that excuses a harm. As for atLeastOnce, only its own name forbids it.
-type excusingFact struct {
-	name   string
-	stored string // how it begins in [checker.Report.Facts]
-}
-
-func excusingFacts() []excusingFact {
-	return []excusingFact{
-		{"CompletesByKey", "completes-by-key="},
-		{"LosesOnCrash", "loses-on-crash="},
-		{"WindowFromClaim", "window-from-claim="},
-		{"Cap", "cap="},
-	}
-}
-
-// holdsFor also counts a cap that the kit has measured. Otherwise a test would get around the rule by deleting its line.
-func (f excusingFact) holdsFor(r *checker.Report) bool {
-	isStated := slices.ContainsFunc(r.Facts, func(fact string) bool { return strings.HasPrefix(fact, f.stored) })
-	isMeasuredCap := func(text string) bool { return strings.HasPrefix(text, "cap: the store forgot") }
-	return isStated || (f.name == "Cap" && slices.ContainsFunc(r.Observed, isMeasuredCap))
-}
-
 func knownRisk(name string) error {
-	ofQueue, _ := model.QueueLosesJob().Split()
-	risks := append(model.Risks(), model.SilentLateComplete, model.CrashRepeatsEffect, model.Risk(ofQueue), atLeastOnce)
-	for _, fact := range excusingFacts() {
-		risks = append(risks, model.Risk(fact.name))
+	isInvariant := func(name string) bool { return knownInvariant(name) == nil } // -allow-waiver is the rule for a waiver
+	risks := slices.DeleteFunc(slices.Sorted(maps.Keys(harmsByName())), isInvariant)
+	for _, fact := range report.ServiceFacts() {
+		risks = append(risks, string(fact))
 	}
-	if slices.Contains(risks, model.Risk(name)) || cellNamed(name) != "" {
+	if slices.Contains(risks, name) || cellNamed(name) != "" {
 		return nil
 	}
-	return fmt.Errorf("unknown risk %.80q; the risks are %v, and harms with a cause, such as %s", name, risks, model.Doubled.After(model.StoreError))
+	return fmt.Errorf("unknown risk %.80q; the risks are %v, and harms with a cause, such as %s", name, risks, model.Lost.After(model.StoreError))
 }
 
 // cellNamed reads the name of a cell, with its causes in any order. It returns "" for any other name.
@@ -87,13 +64,16 @@ func (p *policy) forbiddenRisksIn(r *checker.Report) (objections []string) {
 			}
 		}
 	}
-	if slices.Contains(p.forbidden, atLeastOnce) && slices.Contains(r.Facts, checker.RepeatsAccepted) {
-		objections = append(objections, fmt.Sprintf("states %s, but %s forbids it", atLeastOnce, p.source("forbid-risk", atLeastOnce)))
-	}
-	for _, fact := range excusingFacts() {
-		if slices.Contains(p.forbidden, fact.name) && fact.holdsFor(r) {
-			objections = append(objections, fmt.Sprintf("has a store with %s, but %s forbids it", fact.name, p.source("forbid-risk", fact.name)))
+	states := func(name, line string) { // only its own name forbids a fact
+		if slices.Contains(p.forbidden, name) {
+			objections = append(objections, fmt.Sprintf("states %s, but %s forbids it", line, p.source("forbid-risk", name)))
 		}
+	}
+	for _, name := range factsOf(r) {
+		states(name, name)
+	}
+	for _, fact := range r.Stated {
+		states(string(fact.Name), fact.Line)
 	}
 	return objections
 }
@@ -104,11 +84,12 @@ func (p *policy) ruleAgainst(risk model.Risk) string {
 	for _, forbidden := range p.forbidden {
 		overlapsRisk := func(cell model.Risk) bool { return overlap(cell, risk) }
 		includesRisk := risk == model.SilentLateComplete && model.Risk(forbidden) == model.LateWorker
-		if forbidden == name || includesRisk || slices.ContainsFunc(cellsOf(model.Risk(forbidden)), overlapsRisk) {
+		if forbidden == name || includesRisk || slices.ContainsFunc(harmsOf(model.Risk(forbidden)).cells, overlapsRisk) {
 			return forbidden
 		}
 	}
-	for _, cell := range excusedBy(model.Risk(name)) {
+	excused := harmsOf(risk)
+	for _, cell := range slices.Concat(excused.cells, excused.touched) {
 		if forbidden := p.ruleAgainstCell(cell); forbidden != "" {
 			return forbidden
 		}
@@ -133,34 +114,6 @@ func cellOf(row checker.Row) model.Risk {
 	return cellOfOldRow(row)
 }
 
-// cellsOf returns the cells that would excuse what a risk excuses, so that a test cannot get around a rule with them.
-func cellsOf(risk model.Risk) []model.Risk {
-	ofQueue, _ := model.QueueLosesJob().Split()
-	switch risk {
-	case model.LateWorker, model.SilentLateComplete:
-		return []model.Risk{model.Doubled.After(model.ExpiredLease)}
-	case model.CrashRepeatsEffect:
-		return []model.Risk{model.Doubled.After(model.CrashedWorker)}
-	case model.CrashBlocksMessage:
-		return []model.Risk{model.Lost.After(model.CrashedWorker), model.Stuck.After(model.CrashedWorker)}
-	case model.Risk(ofQueue):
-		return []model.Risk{model.Lost.After(model.CrashedWorker)}
-	}
-	return []model.Risk{risk}
-}
-
-// excusedBy adds the cells that a risk only touches. A failed request can stop a worker where a crash does.
-func excusedBy(risk model.Risk) []model.Risk {
-	cells := cellsOf(risk)
-	switch risk {
-	case model.CrashRepeatsEffect:
-		return append(cells, model.Doubled.After(model.StoreError))
-	case model.CrashBlocksMessage:
-		return append(cells, model.Lost.After(model.StoreError), model.Stuck.After(model.StoreError))
-	}
-	return cells
-}
-
 // overlap reports whether two risks are cells with the same harm, and one has all causes of the other.
 func overlap(a, b model.Risk) bool {
 	harm, causes := a.Cell()
@@ -170,14 +123,4 @@ func overlap(a, b model.Risk) bool {
 	}
 	both := harm.After(slices.Concat(causes, otherCauses)...)
 	return both == a || both == b
-}
-
-// invariantWeakenedBy returns the invariant whose violation a cell excuses. It is empty for any other risk.
-func invariantWeakenedBy(risk model.Risk) string {
-	harm, _ := risk.Cell()
-	return string(map[model.Harm]model.InvariantID{
-		model.Doubled: model.AtMostOneEffect,
-		model.Lost:    model.NoLostEffect,
-		model.Stuck:   model.EveryMessageEnds,
-	}[harm])
 }
