@@ -62,7 +62,7 @@ func TestInstallation(t *testing.T) {
 		s.addTests()
 		s.mustBuild("go mod vendor")
 		s.env = append(s.env, "GOPROXY=off", "GOMODCACHE="+t.TempDir())
-		s.mustBuild("EFFECTONCE_OUT=$PWD/runs go test -count=1 ./...")
+		s.mustBuild("EFFECTONCE_COMPLETE=1 EFFECTONCE_OUT=$PWD/runs go test -count=1 ./...")
 		s.expect("go tool gate -require TestOrders,dedup runs", 0, "2 reports read; 2 pass.")
 		s.expect("go tool gate -require TestSkipped runs", 2, `"TestSkipped" has no report`)
 		if after := readFile(t, ofService); after != before {

@@ -86,7 +86,7 @@ func TestReadmeStore(t *testing.T) {
 	}
 
 	s.edit("lock_test.go", "func TestLock(", "func failingLock(")
-	s.expect("export EFFECTONCE_BUDGET=1s\n"+gateRecipe(t, "TestLockWithToken"), 0,
+	s.expect("export EFFECTONCE_BUDGET=1s EFFECTONCE_COMPLETE=1\n"+gateRecipe(t, "TestLockWithToken"), 0,
 		"TestLockWithToken: pass, complete", "No message was lost", "# effectonce: pass")
 }
 

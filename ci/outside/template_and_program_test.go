@@ -68,14 +68,14 @@ func TestProgramExitsWithVerdict(t *testing.T) {
 	s.expect("EFFECTONCE_PLANS=1 EFFECTONCE_OUT=few ./verify", 4, "dedup: inconclusive, ", "too little happened")
 	s.expect("EFFECTONCE_SEED=first ./verify", 2, `EFFECTONCE_SEED is "first"`)
 	s.expect("EFFECTONCE_OUT=runs ./verify", 0, "dedup: pass, ")
-	s.expect("./gate -require dedup -min-plans 100 runs", 0, "| `dedup` | `example.com/dedup/cmd/verify` | pass, ")
+	s.expect("./gate -complete=false -require dedup -min-plans 100 runs", 0, "| `dedup` | `example.com/dedup/cmd/verify` | pass, ")
 	s.expect("./gate -require dedup few", 4, "| `dedup` | `example.com/dedup/cmd/verify` | **inconclusive** |")
 
 	s.breakStore()
 	s.mustBuild("go build -o broken ./cmd/verify")
 	s.expect("EFFECTONCE_OUT=wrong ./broken", 1, "dedup: violated, ", "violated invariant DoneStaysDone: ")
 	s.expect("EFFECTONCE_OUT=wrong ./verify", 0, "dedup: pass, ") // a later pass does not cover the violation
-	s.expect("./gate -require dedup wrong", 1, "2 reports read; 1 pass, 1 violated.", "| `dedup` | `example.com/dedup/cmd/verify` | **violated** |", "violated invariant DoneStaysDone: ")
+	s.expect("./gate -complete=false -require dedup wrong", 1, "2 reports read; 1 pass, 1 violated.", "| `dedup` | `example.com/dedup/cmd/verify` | **violated** |", "violated invariant DoneStaysDone: ")
 }
 
 func (s *userModule) mustBuild(command string) {

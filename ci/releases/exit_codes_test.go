@@ -8,12 +8,13 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
-// Each code is the one that the gate of d9c26a98 gave. A new run may earn a promise, but a stored report has only its old evidence.
+// The reports are those of d9c26a98. A new run may earn a promise, but a stored report has only its old evidence.
 func TestStoredReportsKeepTheirExitCodes(t *testing.T) {
 	testlevel.CI(t, "it builds the gate")
 	gate := buildGate(t)
 	for args, want := range map[string]int{
-		"claims silent middleware": 0,
+		"claims middleware":        0,
+		"claims silent middleware": 4,
 		"gives-up":                 1,
 		"body":                     1,
 
@@ -22,26 +23,29 @@ func TestStoredReportsKeepTheirExitCodes(t *testing.T) {
 		"-policy gate.policy silent":     1,
 
 		// The store claims is a ByClaim with ErrBusy, and commits no effect.
-		"-promised ExclusiveClaim claims":                   0,
-		"-promised StaleClaimRefused claims":                0,
-		"-promised NoLostEffect claims":                     1,
-		"-promised AtMostOneEffect claims":                  1,
-		"-promised NoLostEffect,AtMostOneEffect middleware": 0,
+		"-promised ExclusiveClaim claims":    0,
+		"-promised StaleClaimRefused claims": 0,
+		"-promised NoLostEffect claims":      1,
+		"-promised AtMostOneEffect claims":   1,
+
+		// The middleware has counted unavoidable repeats.
+		"-promised NoLostEffect middleware":    0,
+		"-promised AtMostOneEffect middleware": 1,
 
 		// The store silent accepts SilentLateComplete, and its pass is partial.
-		"-promised StaleClaimRefused silent":           0,
-		"-forbid-risk ReleaseAfterComplete silent":     0,
-		"-forbid-risk LateWorker silent":               1,
-		"-forbid-risk DoubledAfterExpiredLease silent": 1,
-		"-complete silent":                             4,
+		"-complete=false -promised StaleClaimRefused silent":       0,
+		"-complete=false -forbid-risk ReleaseAfterComplete silent": 0,
+		"-forbid-risk LateWorker silent":                           1,
+		"-forbid-risk DoubledAfterExpiredLease silent":             1,
+		"-complete silent": 4,
 
 		"-complete -require claims,middleware claims middleware": 0,
 		"-require middleware claims":                             2,
 		"-min-plans 1000 claims":                                 4,
 
-		"-baseline claims -fail-if-worse claims":     0,
-		"-baseline silent -fail-if-worse silent":     0,
-		"-baseline middleware -fail-if-worse claims": 4,
+		"-baseline claims -fail-if-worse claims":                 0,
+		"-complete=false -baseline silent -fail-if-worse silent": 0,
+		"-baseline middleware -fail-if-worse claims":             4,
 	} {
 		cmd := exec.CommandContext(t.Context(), gate, strings.Fields(args)...)
 		cmd.Dir = "testdata/d9c26a98"
