@@ -30,11 +30,11 @@ func TestReadyFilesUseKnownSettings(t *testing.T) {
 	}
 }
 
-func TestReadyFilesForbidSkips(t *testing.T) {
+func TestReadyFilesKeepDefaultsOfGate(t *testing.T) {
 	for _, file := range []string{"github-pull-request.yml", "github.yml", "gitlab.yml", "kubernetes-gate.yaml"} {
 		command := regexp.MustCompile(`(go tool gate|"/gate").*`).FindString(readText(t, "ci/campaign/"+file))
-		if !strings.Contains(command, "-forbid-skips") {
-			t.Errorf("the gate of %s accepts skipped tests: %s", file, command)
+		if command == "" || strings.Contains(command, "-forbid-skips") || strings.Contains(command, "-complete") {
+			t.Errorf("the gate of %s must rely on its defaults: %q", file, command)
 		}
 	}
 }

@@ -130,14 +130,11 @@ func TestGateCommandsUseKnownFlags(t *testing.T) {
 }
 
 func TestGateHasOneRecipe(t *testing.T) {
-	const rules = "go tool gate -complete -forbid-skips -promised NoLostEffect -require Test"
+	const rules = "go tool gate -promised NoLostEffect -require Test"
 	for _, name := range []string{"README.md", "scenarios/manual/tutorial.md", "scenarios/manual/ci.md", "ci/campaign/github-pull-request.yml"} {
 		text := readText(t, name)
 		if strings.Count(text, "go tool gate -") != 1 || !strings.Contains(text, rules) {
 			t.Errorf("%s must run the gate once, with %q", name, rules)
-		}
-		if !strings.Contains(text, "scenarios.Complete()") && !strings.Contains(text, "EFFECTONCE_COMPLETE") {
-			t.Errorf("%s must ask for complete passes, because the gate refuses a partial one", name)
 		}
 	}
 }

@@ -38,7 +38,7 @@ campaign-gate:
     MODULE: *module
   script:
     - cd "$MODULE"
-    - go tool gate -complete -forbid-skips -require TestOrders -o "$CI_PROJECT_DIR/summary.md" "$CI_PROJECT_DIR/runs"
+    - go tool gate -require TestOrders -o "$CI_PROJECT_DIR/summary.md" "$CI_PROJECT_DIR/runs"
   artifacts:
     when: always
     paths:

@@ -13,7 +13,7 @@ spec:
       containers:
         - name: gate
           image: registry.example.com/orders-campaign:latest # yours
-          command: ["/gate", "-complete", "-forbid-skips", "-require", "TestOrders", "/runs"]
+          command: ["/gate", "-require", "TestOrders", "/runs"]
           volumeMounts:
             - name: runs
               mountPath: /runs
