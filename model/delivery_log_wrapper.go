@@ -5,7 +5,8 @@ const (
 	// WrapperReturned comes before the acknowledgement of its delivery. Its Detail is [ResultOfDelivery] and a number, or says
 	// what else the wrapper has returned.
 	WrapperReturned DeliveryStep = "result-returned"
-	// UnusualKey says that some stores confuse the message's key with another one. The wrapper may refuse such a key.
+	// UnusualKey says that some stores confuse the message's key with another one. The wrapper may refuse such a key, unless
+	// Detail is [PlainKey].
 	UnusualKey DeliveryStep = "unusual-key"
 	// OfMiddleware says that the wrapper is an Idempotency-Key middleware, and that each delivery is a client's request.
 	// Detail is [InSameProcess] if one server receives all requests.
@@ -19,3 +20,6 @@ const (
 
 // ResultOfDelivery begins the detail of a result that the work of the same message has made.
 const ResultOfDelivery = "that of delivery "
+
+// PlainKey is the detail of a key that is a UUID. Only the other key of its plan is unusual.
+const PlainKey = "plain"

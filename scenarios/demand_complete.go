@@ -47,5 +47,5 @@ func demandComplete(c *config.Config, r *checker.Report) {
 	parts = append(parts, cause...)
 	r.Verdict = checker.Inconclusive
 	r.OnlyMissed = false
-	r.Limit = note.Add(r, note.Demanded, "the pass is not complete, because "+strings.Join(parts, "; "))
+	r.Limit = note.Add(r, note.Demanded, "the pass is not complete: "+strings.Join(parts, "; "))
 }

@@ -81,12 +81,14 @@ func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }
 
-// RenewsClaims says that a live worker renews its claim. With a lease of at most 5 s, the test of a handler notices that by itself.
-// A repeated effect then fails the test even if the work took longer than the lease. With such a short lease, the server also fails
-// one renewal. The heartbeat must then go on, or cancel the work.
+// RenewsClaims says that a live worker renews its claim. A repeated effect then fails the test even if the work took longer
+// than the lease.
+//
+// With a lease of at most 5 s, the test of a handler notices renewals also without this option, and lets one fail. The heartbeat
+// must then go on, or cancel the work.
 //
 // Heartbeats need real time, so give your code a short lease:
-//   - The kit delays a heartbeat only if the lease is at most 5 s.
+//   - The kit delays a heartbeat only if the lease is [Lease], or at most 5 s with this option.
 //   - It finds a heartbeat that outlives its failed delivery only if the lease is at most 5 s, or 40 s with this option.
 func RenewsClaims() Option { return func(c *config.Config) { c.RenewsClaims = true } }
 

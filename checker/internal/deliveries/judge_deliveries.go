@@ -216,7 +216,7 @@ func finishedIsAcknowledged(m *messagelog.Message, l *model.DeliveryLog) *Violat
 
 // isRefusedForKey reports whether a wrapper has refused a key that it need not hold.
 func isRefusedForKey(m *messagelog.Message) bool {
-	mayBeRefused := m.HasUnusualKey || m.ReusesKey
+	mayBeRefused := (m.HasUnusualKey && !m.HasPlainKey) || m.ReusesKey
 	return mayBeRefused && m.GivenUp && !m.HadEffect()
 }
 

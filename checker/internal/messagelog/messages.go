@@ -100,6 +100,7 @@ type Message struct {
 
 	Unacknowledged string // see [model.Unacknowledged]
 	HasUnusualKey  bool   // see [model.UnusualKey]
+	HasPlainKey    bool   // see [model.PlainKey]
 	ReusesKey      bool   // see [model.ReusedKey]
 
 	RepeatIsExcused, MayBeLost bool     // an accepted risk has excused its repeat, or its loss
@@ -319,6 +320,7 @@ func (m *Message) note(e *model.DeliveryEvent) {
 		m.InLoop = true
 	case model.UnusualKey:
 		m.HasUnusualKey = true
+		m.HasPlainKey = e.Detail == model.PlainKey
 	case model.ReusedKey:
 		m.ReusesKey = true
 	case model.ResultHalf:

@@ -26,6 +26,7 @@ type calibration struct {
 	window        time.Duration // after it a message may have its effect again; 0: never
 	lateScene     lateScene     // with which the kit has measured that
 	hasHeartbeat  bool          // a worker that stands still sends requests
+	renewsClaim   bool          // those requests keep a rival out, although the test does not say so
 	knowsClaim    bool          // the next two fields are measured
 	claim         claimPlace    // where a worker holds its claim
 	pollsForClaim bool          // the handler waits for the end of a claim instead of returning an error

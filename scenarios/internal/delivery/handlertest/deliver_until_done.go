@@ -245,7 +245,7 @@ func (x *execution) nextWorker(key int, first bool) int {
 // redeliveryPauses returns the pauses between the deliveries of a message that the handler refuses.
 func (x *execution) redeliveryPauses(key int) []time.Duration {
 	s := x.suite
-	if x.hasUnusualKeys || x.reusesKey(key) { // the wrapper may refuse them for good, and nothing has failed that a pause could mend
+	if x.hasUnusualKey(key) || x.reusesKey(key) { // the wrapper may refuse them for good, and nothing has failed that a pause could mend
 		return nil
 	}
 	wait := s.pastLease()

@@ -71,7 +71,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 	x.KeepsData = m.control == playscenes.KeepsData
 	x.Group.Blocked = &s.blocked
 	x.Group.ExtraWait = m.extraWait
-	if x.mayLockInMemory() && p.IsSchedule() {
+	if s.Config.OneInstance && p.IsSchedule() {
 		x.Group.Patience = lockPatience
 	}
 	x.Group.Patience += 2 * s.clean.deliveryTime

@@ -35,8 +35,7 @@ func (s *suite) findHeartbeat(ctx context.Context) error {
 			return err
 		}
 		if rival := x.lastDelivery(); rival.effectsSoFar() == 0 && !rival.did(model.WaitsForLock) {
-			s.Config.RenewsClaims = true
-			s.times.isAgeableUnderWorker = false
+			s.times.renewsClaim = true
 			s.Observe("a worker renews its claim during the work")
 		}
 		return nil

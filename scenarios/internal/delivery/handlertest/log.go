@@ -92,8 +92,11 @@ func (x *execution) logDelivery(d *delivery, p part, why string) {
 	for _, fact := range x.suite.program.facts() {
 		x.log(d, p, fact, "")
 	}
-	if x.hasUnusualKeys {
+	switch {
+	case x.hasUnusualKey(p.message):
 		x.log(d, p, model.UnusualKey, "")
+	case x.hasUnusualKeys:
+		x.log(d, p, model.UnusualKey, model.PlainKey)
 	}
 	if x.reusesKey(p.message) {
 		r, _ := reuseIn(x.Plan, p.message)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -174,22 +175,28 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 		scenes = append(scenes, newScene("a worker was cut off for longer than its lease", takesOver(isCutOff, pause)).Showing(outlasts...))
 	}
 	declaresShortHeartbeat := s.Upstream != "" && s.Config.RenewsClaims && s.times.lease <= shortWait
-	if declaresShortHeartbeat {
-		scenes = append(scenes, newScene("one renewal of the claim failed", takesOver(stalls+" renewal=failed", 2*s.times.lease)).
+	renews := declaresShortHeartbeat || s.times.renewsClaim
+	if renews {
+		scenes = append(scenes, newScene("one renewal of the claim failed", s.disturbsRenewal(plan.RenewalFails)).
 			Tagged(rows.ServerErrors).Showing(playscenes.In(1, model.ServerError), begins(2)).
 			Unless("the worker renews no claim while it is at work", stands(1)))
 	}
-	if declaresShortHeartbeat && s.canSlowDown() {
-		scenes = append(scenes, newScene("the program shut down during the work", takesOver(stalls+" renewal=shutdown", 2*s.times.lease)).
+	if renews && s.canSlowDown() {
+		scenes = append(scenes, newScene("the program shut down during the work", s.disturbsRenewal(plan.RenewalMeetsShutdown)).
 			Tagged(rows.Shutdowns).Showing(playscenes.In(1, model.ContextEnded), begins(2)).
 			Unless("the worker renews no claim while it is at work", stands(1)))
 	}
-	if s.times.hasHeartbeat || declaresShortHeartbeat {
+	if (s.times.hasHeartbeat && s.times.lease <= config.HandlerLease) || declaresShortHeartbeat {
 		scenes = append(scenes, newScene("the heartbeat of a worker went on after another one had finished the message",
 			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.times.lease, pause)).
 			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
 	}
 	return scenes
+}
+
+// disturbsRenewal returns steps in which a rival comes two leases after one renewal has met a fault. Ageing would run no heartbeat.
+func (s *suite) disturbsRenewal(how plan.Renewal) string {
+	return fmt.Sprintf("%s renewal=%s; clock by=%v time=real; w2 deliver k1; w1 continue", stalls, how, 2*s.times.lease)
 }
 
 // lateFailures have the end of a lease, and then a failure of the old or the new owner.
@@ -283,11 +290,24 @@ func (s messageWorkload) throughOneHandler() []playscenes.Scene {
 	if !s.sharesHandler() {
 		return nil
 	}
-	return []playscenes.Scene{
+	const firstFails = "w1 continue fault=effect-request-lost"
+	scenes := []playscenes.Scene{
 		newScene("one handler received the message twice at once", stalls+"; w2 deliver k1 process=shared; w1 continue"),
-		newScene("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; w1 continue fault=effect-request-lost"),
+		newScene("one handler had the message twice, and the first effect failed", stalls+"; w2 deliver k1 process=shared; "+firstFails),
 		newScene("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"),
+		newScene("one handler had two messages, and the first effect failed", stalls+"; w2 deliver k2 process=shared; "+firstFails),
 	}
+	holdsLocks := slices.ContainsFunc(s.clean.requests, func(r request) bool { return r.leavesLocks })
+	leaseEndsQuickly := s.leaseIsShort() || (s.ages() && s.agesUnderWorker() && !holdsLocks)
+	if s.Claimless || !leaseEndsQuickly {
+		return scenes
+	}
+	// If the process is the owner of a claim, a late delivery takes the claim of its successor for its own.
+	successor := "w2 deliver k1 process=shared fault=stall point=before-effect"
+	steps := fmt.Sprintf("%s; clock by=%v; %s; %s; w3 deliver k1; w2 continue", stalls, s.longPause(), successor, firstFails)
+	late := newScene("a worker failed after its lease was over, while its own process had the message again", steps)
+	late.MayLackPause = true
+	return append(scenes, late)
 }
 
 func (s messageWorkload) serverCrashes() []playscenes.Scene {

@@ -3,6 +3,7 @@ package handlertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -101,19 +102,23 @@ func (x *execution) isOneProcess() bool {
 	return x.suite.workers.isOneProcess || x.control == playscenes.InOneProcess
 }
 
-// mayLockInMemory reports whether a delivery of the plan can wait for a mutex that another one holds.
-func (x *execution) mayLockInMemory() bool {
-	return x.suite.Config.OneInstance || x.Plan.SharesProcess()
-}
-
-// survivesPanics reports whether a process goes on after a panic of its effect.
-func (s *suite) survivesPanics() bool {
-	if s.loop != nil {
-		return s.Config.RecoversPanics
+// askAboutSharedClient is for a client that serves one caller at a time, as a pgx.Conn does. It refuses a second delivery while the
+// kit holds a request of the first one. It would mix up their transactions between two requests, where the kit cannot stop it.
+func (s *suite) askAboutSharedClient(ctx context.Context) error {
+	if !s.sharesHandler() || s.Upstream == "" || s.Config.Events != nil {
+		return nil
 	}
-	return !s.Config.DiesOnPanic
-}
-
-func (x *execution) survivesPanics() bool {
-	return x.suite.survivesPanics() && x.control != playscenes.EndsAtPanic
+	p := planOf("w1 deliver k1 held=1; w2 deliver k2 process=shared")
+	return s.execute(ctx, p, s.quickly().forPurpose(probing), func(ctx context.Context, x *execution) (err error) {
+		refusals := x.find(2, model.HandlerError)
+		if len(refusals) > 0 && len(x.lastDelivery().Trace()) == 0 {
+			s.Undecided(note.SharedClient, fmt.Sprintf("a second delivery through one handler failed with %q, before it had sent a request. "+
+				"If deliveries share one connection, they can also commit or roll back each other's writes: use a pool. "+
+				"If each process handles one message at a time, add scenarios.OneAtATime()", refusals[0].Detail))
+		}
+		for _, d := range x.running() {
+			err = errors.Join(err, x.letGo(ctx, d, plan.NoFault))
+		}
+		return err
+	})
 }

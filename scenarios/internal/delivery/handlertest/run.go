@@ -171,6 +171,9 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 	if err := s.learnCleanWork(ctx); err != nil {
 		return nil, err
 	}
+	if isLeft, err := s.findLockAfterPanic(ctx); isLeft || err != nil {
+		return new(series.Inconclusive(lockOutlivesPanic)), err
+	}
 	series.Optional = ^playscenes.NoShortcuts
 	if failed, err := s.work.playUsualScenes(ctx, series); failed != nil || err != nil {
 		return failed, err
@@ -183,7 +186,9 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 	if err := s.learnPaths(ctx); err != nil {
 		return nil, err
 	}
-	for _, learn := range []func(context.Context) error{s.learnTimers, s.findSurvivingMemory, s.askAboutRowsOfDuplicates, s.learnRows} {
+	for _, learn := range []func(context.Context) error{
+		s.learnTimers, s.findSurvivingMemory, s.askAboutSharedClient, s.askAboutRowsOfDuplicates, s.learnRows,
+	} {
 		if err := learn(ctx); err != nil {
 			return nil, err
 		}

@@ -25,6 +25,10 @@ type race struct {
 	keepsLease bool // no move lets it end
 }
 
+// hasFaults is false for two racers in one process. No two of their schedules are equivalent, so faults would multiply the cost of a
+// test. Scenes have their faults instead.
+func (r race) hasFaults() bool { return !r.isResentEvent && !r.plan.SharesProcess() }
+
 // searchTraits are what the search may assume about the code.
 type searchTraits struct {
 	// onlyRacersWrite says that no job changes the data between the requests of the racers, or after them.
@@ -205,7 +209,8 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 	if len(racers) == 0 { // the start of a replayed plan has taken another course
 		return nil
 	}
-	choices := search.Choices{Alike: r.alike, LocksInMemory: x.mayLockInMemory(), Repeats: s.clean.repeats * len(racers[0].parts)}
+	sharesMemory := s.Config.OneInstance || x.Plan.SharesProcess()
+	choices := search.Choices{Alike: r.alike, LocksInMemory: sharesMemory, Repeats: s.clean.repeats * len(racers[0].parts)}
 	choices.Name = func(r *proxy.Request) search.Name { return x.nameInSearch(r, s.texts) }
 	for _, d := range racers {
 		choices.Calls = append(choices.Calls, d.Call)
@@ -220,7 +225,7 @@ func (s *scheduler) follow(ctx context.Context, x *execution, schedule *search.S
 	acks := 0
 	for {
 		x.jobs.GoFirst(ctx)
-		if !r.isResentEvent {
+		if r.hasFaults() {
 			choices.Faults = s.faults
 			choices.LeaseCanEnd = !r.keepsLease && x.canEndLease()
 		}

@@ -114,3 +114,8 @@ func (s *suite) idPatterns(p *plan.Plan) (patterns []string) {
 	}
 	return patterns
 }
+
+// hasUnusualKey reports whether the id of a message is more than a UUID.
+func (x *execution) hasUnusualKey(message int) bool {
+	return x.hasUnusualKeys && x.Plan.Keys[message-1].ID != observe.IDPlaceholder
+}

@@ -39,7 +39,7 @@ func (r *Run) AskAboutRowsOfDuplicate(ctx context.Context, deliverAgain func() e
 			return err
 		}
 		if after > before[i] && !t.IsWatched { // the plans judge a watched table
-			r.rig.askAboutRow("a duplicate adds a row", t)
+			r.rig.askAboutRow("a duplicate added a row", t)
 		}
 	}
 	return nil
@@ -56,7 +56,7 @@ func (r *Run) AskAboutRepeatedRows(ctx context.Context, ms *observe.Messages, ta
 			return err
 		}
 		if isRepeated {
-			r.rig.askAboutRow(fmt.Sprintf("when %s, a second row for one message is added", title), clean.SQLTable)
+			r.rig.askAboutRow(fmt.Sprintf("when %s, a message added a second row", title), clean.SQLTable)
 		}
 	}
 	return nil
@@ -71,6 +71,6 @@ func (r *Rig) askAboutRow(whatHappens string, t observe.SQLTable) {
 	if _, wasAsked := r.tablesInDoubt.LoadOrStore(t.Name, true); wasAsked {
 		return
 	}
-	r.Undecided(note.UnwatchedRow, fmt.Sprintf("%s to %s, and no watch shows that. If the row is an effect, it happens twice: "+
-		"watch it with count(*). If it only logs a delivery, add scenarios.LogsDeliveries(%[2]q)", whatHappens, t.Name))
+	r.Undecided(note.UnwatchedRow, fmt.Sprintf("%s to %s, and no watch shows that. If the row is an effect, it has happened twice: "+
+		"let a watch count such rows. If it only logs a delivery, add scenarios.LogsDeliveries(%[2]q)", whatHappens, t.Name))
 }

@@ -44,6 +44,7 @@ const (
 	OmittedPause      Kind = "omitted pause"
 	OrderMatters      Kind = "order matters"
 	RepeatsCancelOut  Kind = "repeats cancel out"
+	SharedClient      Kind = "shared client"
 	SharedConnections Kind = "shared connections"
 	SharedKey         Kind = "shared key"
 	ShortWindow       Kind = "short window"
@@ -112,7 +113,7 @@ func IsMissingWork(kind Kind) bool {
 
 // NamesLine reports whether a question ends with the line of the test that answers it.
 func NamesLine(kind Kind) bool {
-	return slices.Contains([]Kind{AlikeMessages, HiddenRefusal, SharedConnections, ShortWindow, UnwatchedRow, UsersAlike}, kind)
+	return slices.Contains([]Kind{AlikeMessages, HiddenRefusal, SharedClient, SharedConnections, ShortWindow, UnwatchedRow, UsersAlike}, kind)
 }
 
 // New returns a sentence with its kind.

@@ -33,8 +33,8 @@ func Remedies(r *checker.Report, c *config.Config, indent string) string {
 			lines = append(lines, line)
 		}
 	}
-	lacksLine := func(s checker.Shortfall) bool { return !note.NamesLine(r.KindOf(s)) }
-	if note.Texts(r, note.Demanded) != nil && slices.ContainsFunc(FailingShortfalls(r, c), lacksLine) {
+	namesLine := func(s checker.Shortfall) bool { return note.NamesLine(r.KindOf(s)) }
+	if note.Texts(r, note.Demanded) != nil && !slices.ContainsFunc(r.Shortfalls, namesLine) {
 		lines = append(lines, indent+lastResort)
 	}
 	return strings.Join(lines, "")

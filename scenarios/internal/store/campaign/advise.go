@@ -26,6 +26,10 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 	}
 	if found.part.In != nil && isSteady && g.needsPart(ctx, b, f, found.part) {
 		found.Needs = "Without " + found.part.Name + ", these steps pass."
+		if isOfUnusualKeys(found.part) && f.Judgement.Reason.Invariant != model.KeysIndependent {
+			found.Fix = fixOfConfusedKeys
+			return
+		}
 	}
 	found.Fix = cmp.Or(fixAfterFallback(f), g.fixOfCall(f), g.fixOfInvariant(f))
 }

@@ -3,6 +3,7 @@ package handwritten
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -14,8 +15,10 @@ import (
 // the two keys comes while the other one is held, and after it is DONE.
 func CollidingKeys(p target.Profile, prefix, suffix string) (cases []Case) {
 	plain := generate.OrdinaryKeys(p.Contract, 1)[0]
-	// The store may put the consumer in front of the id, or keep it elsewhere.
+	// The store may take one joined key, join the two parts itself, or keep the consumer elsewhere.
+	consumer, id, _ := strings.Cut(prefix+plain.Consumer+":"+plain.ID+suffix, ":")
 	others := slices.Compact([]model.Key{
+		{Consumer: consumer, ID: id},
 		{Consumer: prefix + plain.Consumer, ID: plain.ID + suffix},
 		{Consumer: plain.Consumer, ID: prefix + plain.ID + suffix},
 	})
@@ -27,7 +30,9 @@ func CollidingKeys(p target.Profile, prefix, suffix string) (cases []Case) {
 		for _, keys := range [][]model.Key{{plain, other}, {other, plain}} {
 			for _, isDone := range []bool{false, true} {
 				steps := func(b *planBuilder) { b.twoMessages(keys, isDone) }
-				cases = append(cases, Case{Name: name, Plan: build(p, plan.Stepped, 2, steps)})
+				built := build(p, plan.Stepped, 2, steps)
+				generate.InsertPlanNumber(built, 0)
+				cases = append(cases, Case{Name: name, Plan: built, Afresh: true})
 			}
 		}
 	}
