@@ -24,7 +24,7 @@ type Witness struct {
 	mu         sync.Mutex
 	spoiled    string // the first reason of [Witness.Spoil]
 	doubt      string // the first reason of [Witness.Doubt]
-	lacks      []string
+	questions  []checker.Note
 	servers    []string
 	hidden     []string
 	untested   []string
@@ -77,7 +77,17 @@ func (w *Witness) HasDoubt() bool {
 // Lacks names something that the test's set-up is without. A pass is partial, and a violation inconclusive.
 func (w *Witness) Lacks(reason string) {
 	w.Doubt(reason)
-	w.add(&w.lacks, reason)
+	w.Ask(note.IncompleteSetUp, reason)
+}
+
+// Ask raises a question that no plan can answer. It names the harm and what to change. A pass is partial, and a violation stands.
+func (w *Witness) Ask(kind note.Kind, text string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	question := note.New(kind, text)
+	if text != "" && !slices.Contains(w.questions, question) {
+		w.questions = append(w.questions, question)
+	}
 }
 
 // RanOn names a server's product and version.
@@ -159,7 +169,7 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if w.spoiled == "" && w.doubt != "" && r.Verdict == checker.Violated {
 		return r, r.Reasons[0].Sentence + " But " + w.doubt, err
 	}
-	if err != nil && w.doubt != "" && !slices.Contains(w.lacks, w.doubt) {
+	if err != nil && w.doubt != "" && !slices.Contains(w.questions, note.New(note.IncompleteSetUp, w.doubt)) {
 		err = fmt.Errorf("%w. But %s", err, w.doubt)
 	}
 	if err != nil && w.printed != nil && r.Verdict != checker.Violated {
@@ -175,10 +185,10 @@ func Run(ctx context.Context, test Test) (r checker.Report, spoiled string, err 
 	if w.servers != nil {
 		r.Observed = append(r.Observed, "ran on: "+strings.Join(w.servers, "; "))
 	}
-	for _, lack := range w.lacks {
-		note.Doubt(&r, note.IncompleteSetUp, lack)
+	for _, question := range w.questions {
+		note.Doubt(&r, question.Kind, question.Text)
 	}
-	if w.lacks != nil && r.Scope != nil {
+	if w.questions != nil && r.Scope != nil {
 		r.Assess()
 	}
 	return r, w.spoiled, err
@@ -195,7 +205,7 @@ func watch(ctx context.Context, test Test) (*Witness, checker.Report, error) {
 	snapshot := &Witness{
 		spoiled:    w.spoiled,
 		doubt:      w.doubt,
-		lacks:      w.lacks,
+		questions:  w.questions,
 		servers:    w.servers,
 		hidden:     w.hidden,
 		untested:   w.untested,

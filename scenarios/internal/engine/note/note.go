@@ -41,8 +41,10 @@ const (
 	Login             Kind = "login"
 	MaskedChange      Kind = "masked change"
 	MissingKey        Kind = "missing key"
+	NotDurable        Kind = "not durable"
 	OmittedPause      Kind = "omitted pause"
 	OrderMatters      Kind = "order matters"
+	OtherDriver       Kind = "other driver"
 	RepeatsCancelOut  Kind = "repeats cancel out"
 	SharedClient      Kind = "shared client"
 	SharedConnections Kind = "shared connections"
@@ -113,7 +115,7 @@ func IsMissingWork(kind Kind) bool {
 
 // NamesLine reports whether a question ends with the line of the test that answers it.
 func NamesLine(kind Kind) bool {
-	return slices.Contains([]Kind{AlikeMessages, HiddenRefusal, SharedClient, SharedConnections, ShortWindow, UnwatchedRow, UsersAlike}, kind)
+	return slices.Contains([]Kind{AlikeMessages, HiddenRefusal, OtherDriver, SharedClient, SharedConnections, ShortWindow, UnwatchedRow, UsersAlike}, kind)
 }
 
 // New returns a sentence with its kind.
