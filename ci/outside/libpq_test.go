@@ -18,7 +18,7 @@ func checkLibpq(t *testing.T, version string) {
 	s := newModule(t, map[string]string{"orders_test.go": readFile(t, "testdata/libpq/orders_test.go")})
 	s.useServersOfCaller()
 	s.mustBuild("go mod edit -require github.com/lib/pq@" + version)
-	out, _ := s.run("EFFECTONCE_ONLY=handwritten EFFECTONCE_COMPLETE=0 go test -count=1 -json .") // some must fail
+	out, _ := s.run("EFFECTONCE_ONLY=handwritten go test -count=1 -json .") // some must fail
 	if lacksServer(out) {
 		t.Skip(out)
 	}
@@ -31,8 +31,8 @@ func checkLibpq(t *testing.T, version string) {
 		{"TestStoreOnLibpq", "pass", "invariants held", 0},
 		{"TestWrongOnLibpq", "fail", "Look at orders_test.go:53", 0},
 		{"TestWrongOnPgx", "pass", "server errors", 0},
-		{"TestWrongOnDefault", "pass", "  not tried: your code on lib/pq", 1},
-		{"TestPortableStoreOnDefault", "pass", "  not tried:   your code on lib/pq", 1},
+		{"TestWrongOnDefault", "fail", "the pass is not complete, because this test links lib/pq", 1},
+		{"TestPortableStoreOnDefault", "fail", "the pass is not complete, because this test links lib/pq", 1},
 		{"TestStoreOnDefault", "fail", "SQLSTATE 23505", 1},
 		{"TestTwoDrivers", "fail", "names no driver yet", 0},
 	} {
@@ -41,10 +41,11 @@ func checkLibpq(t *testing.T, version string) {
 			if got.action == "" {
 				t.Fatalf("the test did not run:\n%s", out)
 			}
-			if got.action != want.action || !strings.Contains(got.output, want.text) {
+			unwrapped := strings.Join(strings.Fields(got.output), " ")
+			if got.action != want.action || !strings.Contains(unwrapped, want.text) {
 				t.Errorf("%s, want %s with %q:\n%s", got.action, want.action, want.text, got.output)
 			}
-			if notices := strings.Count(strings.Join(strings.Fields(got.output), " "), "ran on pgx"); notices != want.notices {
+			if notices := strings.Count(unwrapped, "uses pgx, not lib/pq"); notices != want.notices {
 				t.Errorf("the default driver is named %d times, want %d:\n%s", notices, want.notices, got.output)
 			}
 		})

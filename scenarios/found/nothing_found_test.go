@@ -2,6 +2,7 @@ package found_test
 
 import (
 	"context"
+	"database/sql"
 	"testing"
 	"time"
 
@@ -25,7 +26,8 @@ func TestEventWithSerializableTransactionsPasses(t *testing.T) {
 	const serializable = `; DO $$ BEGIN
 		EXECUTE 'ALTER DATABASE ' || quote_ident(current_database()) || ' SET default_transaction_isolation TO serializable';
 	END $$`
-	scenarios.Test(t, pgtest.Handler(t, eventSchema+serializable, transactional), scenarios.Budget(few))
+	db := pgtest.WithPgx(pgtest.Database[*sql.DB](t, eventSchema+serializable)) // watermill links lib/pq
+	scenarios.Test(t, db.Handler(transactional), scenarios.Budget(few))
 }
 
 func TestRedsyncPasses(t *testing.T) {

@@ -31,8 +31,8 @@ func WithDriver[C driver.Connector](db scenarios.Database[*sql.DB], newConnector
 	})
 }
 
-// WithPgx states that your service uses the default driver. Without it or [WithDriver], a test that links lib/pq reports that it
-// ran on pgx. A migration tool may link lib/pq, for example.
+// WithPgx states that your service uses the default driver. Without it or [WithDriver], a test that links lib/pq fails as
+// inconclusive. A migration tool may link lib/pq, for example.
 func WithPgx(db scenarios.Database[*sql.DB]) scenarios.Database[*sql.DB] {
 	return withOpener(db, func(_ context.Context, config *pgx.ConnConfig) (*sql.DB, error) {
 		return stdlib.OpenDB(*config), nil
@@ -64,11 +64,11 @@ func withOpener(db scenarios.Database[*sql.DB], open opener) scenarios.Database[
 }
 
 // openSQL uses the driver that the test has named, or pgx.
-func openSQL(alive context.Context, config *pgx.ConnConfig, notice *libpqNotice) (*sql.DB, error) {
+func openSQL(alive context.Context, config *pgx.ConnConfig, notice libpqNotice) (*sql.DB, error) {
 	if choice, isNamed := alive.Value(driverKey{}).(*driverChoice); isNamed {
 		choice.isUsed = true
 		return choice.open(alive, config)
 	}
-	notice.defaultRan(alive)
+	notice(alive)
 	return stdlib.OpenDB(*config), nil
 }

@@ -195,7 +195,7 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t test
 }
 
 // connect opens the connections of one worker. They close when alive ends.
-func connect[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](alive context.Context, config *pgx.ConnConfig, notice *libpqNotice) (db DB, err error) {
+func connect[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](alive context.Context, config *pgx.ConnConfig, notice libpqNotice) (db DB, err error) {
 	config.DialFunc = instance.Watch(alive, config.DialFunc)
 	config.Tracer = beforeRequest{alive}
 	switch to := any(&db).(type) {

@@ -6,42 +6,31 @@ import (
 	"database/sql/driver"
 	"net"
 	"reflect"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // This file uses reflection, because an import of lib/pq would register that driver in each user's test.
 
-const libpqNotChecked = "your code on lib/pq, which this test links. The *sql.DB ran on pgx, which returns no *pq.Error. " +
-	"Name your service's driver with pgtest.WithDriver(db, pq.NewConnector) or pgtest.WithPgx(db)"
+const libpqQuestion = "this test links lib/pq, but its *sql.DB ran on pgx, so code that looks for a *pq.Error took other paths " +
+	"than in production. Name your service's driver with pgtest.WithDriver(db, pq.NewConnector) or pgtest.WithPgx(db)"
 
-// libpqNotice tells a test that links lib/pq that it has run on pgx.
-type libpqNotice struct {
-	isLinked bool
-	isDue    atomic.Bool
-}
+// libpqNotice is called for each *sql.DB on the default driver.
+type libpqNotice func(context.Context)
 
-// newLibpqNotice uses the test's log for a failure, because a store can fail its first calls before a run has begun.
-func newLibpqNotice(t testing.TB) *libpqNotice {
-	t.Helper()
-	n := &libpqNotice{isLinked: linksLibpq()}
-	t.Cleanup(func() {
-		t.Helper()
-		if n.isDue.Load() && t.Failed() {
-			t.Log("pgtest: not tried:", libpqNotChecked)
+// newLibpqNotice also writes to the test's log, because the driver may explain a violation or an error, and those show no question.
+func newLibpqNotice(t testing.TB) libpqNotice {
+	log := sync.OnceFunc(func() { t.Log("pgtest: the *sql.DB uses pgx, not lib/pq; see pgtest.WithDriver") })
+	return func(ctx context.Context) {
+		if linksLibpq() {
+			log()
+			interference.Of(ctx).Ask(note.OtherDriver, libpqQuestion)
 		}
-	})
-	return n
-}
-
-func (n *libpqNotice) defaultRan(ctx context.Context) {
-	if n.isLinked {
-		n.isDue.Store(true)
-		interference.Of(ctx).Untested(libpqNotChecked)
 	}
 }
 
