@@ -339,7 +339,6 @@ const (
 //   - a bug that needs both a full batch and a fault
 //   - an event that is published for ever, but less often than every five seconds
 //   - a race between two relays, because a relay has no search
-//   - a missing acks=all, because the database and the broker never crash
 //   - a changed id, if the field's name does not look like an id, or the duplicate comes over five seconds after a lost ack
 //   - a writer that commits the outbox row before the business change
 type Event = adapters.Event

@@ -16,13 +16,25 @@ func (c *Connection) OnPublish(decide func(content []byte) (refuse bool, loseAck
 	c.onPublish.Store(&decide)
 }
 
+// allAcks is acks=all in a produce request.
+const allAcks = -1
+
+// LacksAcks reports whether a client has written to a topic without acks=all.
+func (b *Broker) LacksAcks(topic string) (lacks bool) {
+	b.withTraffic(topic, func(t *traffic) { lacks = t.lacksAcks })
+	return lacks
+}
+
 func (l *link) produce(q *request, message *kmsg.ProduceRequest) (reply []byte, err error) {
 	if err := q.decode(); err != nil {
 		return nil, err
 	}
 	for _, t := range message.Topics {
 		l.broker.remember(l.broker.topics, l.topicName(t.Topic, t.TopicID))
-		l.broker.withTraffic(l.topicName(t.Topic, t.TopicID), func(t *traffic) { t.isWritten = true })
+		l.broker.withTraffic(l.topicName(t.Topic, t.TopicID), func(t *traffic) {
+			t.isWritten = true
+			t.lacksAcks = t.lacksAcks || message.Acks != allAcks
+		})
 	}
 	var refuse bool
 	var loseAck func()

@@ -11,6 +11,7 @@ import (
 // traffic is what consumers have done with a topic.
 type traffic struct {
 	isWritten bool
+	lacksAcks bool
 	groups    map[string]bool
 	replies   []fetchReply
 }

@@ -28,6 +28,10 @@ type Message struct {
 	ReadAt     time.Time // its first delivery; zero: it has had none
 	// ExpiresAfter is its TTL in a queue without a dead-letter exchange; zero: it has none there.
 	ExpiresAfter time.Duration
+
+	IsTransient      bool // it is not persistent, and its queue is a classic one; the others store each message
+	InTransientQueue bool // its queue is not durable
+	InTemporaryQueue bool // its queue is exclusive or auto-delete
 }
 
 // copyID identifies the copy of a message in one queue.
@@ -105,6 +109,7 @@ func (s *Space) noteArrival(q *queue, number string, d amqp.Delivery) {
 	}
 	m.Key = d.RoutingKey
 	m.Body = d.Body
+	m.IsTransient = d.DeliveryMode != amqp.Persistent && !q.isQuorum && !q.isStream
 	m.expires = d.Expiration != ""
 	if milliseconds, err := strconv.ParseInt(d.Expiration, 10, 64); err == nil {
 		m.ttl = ttlOf(milliseconds)
@@ -167,6 +172,8 @@ func (s *Space) Messages(ctx context.Context) (messages []Message, err error) {
 		m.Waits = m.waits()
 		m.MovesOn = q.isRead || (q.deadLetters && expires)
 		m.HasReader = q.isRead
+		m.InTransientQueue = q.transient
+		m.InTemporaryQueue = q.temporary
 		m.ExpiresAfter = q.dropsAfter(m.ttl)
 		m.ComesBack = expires && s.expiresToReader(q, m.Key, map[*queue]bool{})
 		messages = append(messages, m.Message)

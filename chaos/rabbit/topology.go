@@ -18,10 +18,12 @@ type queue struct {
 	flushed   chan struct{} // see [Space.flush]; nil: it has no mirror yet
 	bindings  []binding
 	temporary bool // exclusive or auto-delete
+	transient bool // not durable
 	isRead    bool // by a client
 	limits
 	isSerial   bool // it has a single active consumer, or an exclusive one
 	isQuorum   bool
+	isStream   bool
 	emptySince time.Time // see [Space.noteDropped]
 }
 
@@ -197,6 +199,7 @@ func (s *Space) toClient(c *command) {
 // The bits of the declarations.
 const (
 	passive       = 1 << 0
+	durableQueue  = 1 << 1
 	exclusive     = 1 << 2
 	autoDelete    = 1 << 3
 	declareNoWait = 1 << 4
@@ -242,12 +245,14 @@ func (l *link) declare(ch *channel, c *command) {
 // noteDeclaration takes the properties of a queue from its declaration. The caller holds the mutex of the Space.
 func (q *queue) noteDeclaration(c *command) {
 	q.temporary = c.bits&(exclusive|autoDelete) != 0
+	q.transient = c.bits&durableQueue == 0
 	q.limits = limitsOf(c.arguments)
 	at := c.arguments.index("x-single-active-consumer")
 	if at >= 0 && slices.Equal(c.arguments[at].value, []byte{1}) {
 		q.isSerial = true
 	}
 	q.isQuorum = c.arguments.queueType() == amqp.QueueTypeQuorum
+	q.isStream = c.arguments.queueType() == amqp.QueueTypeStream
 }
 
 // mirror repeats a bind or an unbind for the mirror of its queue.

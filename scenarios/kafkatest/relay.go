@@ -7,6 +7,8 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Relay returns a harness for an outbox relay between a database and Kafka. write writes one event in a transaction, as your
@@ -24,6 +26,9 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	return h
 }
 
+const acksQuestion = "the relay publishes to the topic %q without acks=all, so a crash of the partition's leader loses events " +
+	"that the outbox has marked as sent. Set RequiredAcks to kafka.RequireAll, sarama.WaitForAll or kgo.AllISRAcks()"
+
 // Published implements [adapters.Recorder].
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	topics, err := b.topics(ctx)
@@ -33,6 +38,9 @@ func (b *broker) Published(ctx context.Context) (published []adapters.Publicatio
 	for _, topic := range topics {
 		if isInternal(topic) {
 			continue
+		}
+		if b.kafka.LacksAcks(topic) {
+			interference.Of(ctx).Ask(note.NotDurable, fmt.Sprintf(acksQuestion, b.shown(topic)))
 		}
 		records, err := b.kafka.Records(ctx, topic)
 		if err != nil {

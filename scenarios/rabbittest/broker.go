@@ -1,6 +1,7 @@
 package rabbittest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/rabbit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // broker implements [adapters.Broker] with one queue. The numbers of the kit's messages are their offsets.
@@ -122,12 +125,26 @@ func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
 func (b *broker) Elsewhere(ctx context.Context) (found []adapters.Elsewhere, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
+		if m.InTransientQueue && b.needsDurableQueue(m, messages) {
+			interference.Of(ctx).Ask(note.NotDurable, fmt.Sprintf(queueQuestion, m.Queue))
+		}
 		hasComeBack := m.Settled && m.Waits
 		if !b.isOwn(m) || hasComeBack {
 			found = append(found, b.copyOf(m))
 		}
 	}
 	return found, err
+}
+
+const queueQuestion = "the queue %q is not durable, so a restart of RabbitMQ loses the messages that wait in it. Declare it as durable"
+
+// needsDurableQueue is true for the loop's own messages, their retries and their dead letters. A reply has another body, and a
+// temporary queue beside the loop's own only listens in.
+func (b *broker) needsDurableQueue(m rabbit.Message, all []rabbit.Message) bool {
+	if m.InTemporaryQueue {
+		return b.isOwn(m)
+	}
+	return slices.ContainsFunc(all, func(own rabbit.Message) bool { return b.isOwn(own) && bytes.Equal(own.Body, m.Body) })
 }
 
 // copyOf describes a copy of a message. A copy that the server has dropped counts as one on its way back to the loop, because the

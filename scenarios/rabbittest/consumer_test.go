@@ -24,7 +24,7 @@ type consumer struct {
 	// onlyType makes the loop discard each message of another type.
 	onlyType string
 
-	autoAck, acksFirst, multiple, concurrent, autoDelete, dropsRedelivered bool
+	autoAck, acksFirst, multiple, concurrent, autoDelete, transient, dropsRedelivered bool
 }
 
 func (c consumer) run(ctx context.Context, env rabbittest.Env) error {
@@ -70,7 +70,7 @@ func (c consumer) run(ctx context.Context, env rabbittest.Env) error {
 }
 
 func (c consumer) declare(ch *amqp.Channel, queue string) error {
-	_, err := ch.QueueDeclare(queue, true, c.autoDelete, false, false, c.arguments)
+	_, err := ch.QueueDeclare(queue, !c.transient, c.autoDelete, false, false, c.arguments)
 	err = cmp.Or(err, ch.ExchangeDeclare("shop", "topic", true, false, false, false, nil), ch.QueueBind(queue, "order.*", "shop", false, nil), ch.Qos(10, 0, false), ch.Confirm(false))
 	if err != nil || c.more == nil {
 		return err

@@ -26,8 +26,6 @@
 // the limit, and a nack does not.
 //
 // A delivery that is neither acked nor nacked is STUCK, because RabbitMQ takes it back only after 30 minutes.
-//
-// A queue that is not durable passes, because the kit never crashes RabbitMQ.
 package rabbittest
 
 import (

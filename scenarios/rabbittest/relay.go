@@ -2,10 +2,13 @@ package rabbittest
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // Relay returns a harness for an outbox relay between a database and RabbitMQ. write writes one event in a transaction, as your
@@ -24,10 +27,19 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	return h
 }
 
+const transientQuestion = "the relay publishes transient messages to the queue %q, so a restart of RabbitMQ loses events " +
+	"that the outbox has marked as sent. Set DeliveryMode to amqp.Persistent"
+
 // Published implements [adapters.Recorder].
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
+		if m.InTransientQueue && !m.InTemporaryQueue { // a temporary queue only listens in
+			interference.Of(ctx).Ask(note.NotDurable, fmt.Sprintf(queueQuestion, m.Queue))
+		}
+		if m.IsTransient {
+			interference.Of(ctx).Ask(note.NotDurable, fmt.Sprintf(transientQuestion, m.Queue))
+		}
 		published = append(published, adapters.Publication{Topic: m.Queue, Key: []byte(m.Key), Body: m.Body, Headers: m.Headers})
 	}
 	return published, err

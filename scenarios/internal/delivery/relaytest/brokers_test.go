@@ -41,8 +41,13 @@ func onKafka(t *testing.T, o outbox) scenarios.Harness {
 	of := func(env kafkatest.Env) producer {
 		return func(use func(publish) error) error {
 			options := []kgo.Opt{kgo.SeedBrokers(env.Brokers...), kgo.ProducerLinger(0), kgo.MetadataMinAge(50 * time.Millisecond)}
-			if o.variant == roundRobin {
+			switch o.variant {
+			case roundRobin:
 				options = append(options, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+			case noAcks:
+				options = append(options, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+			case leaderAck:
+				options = append(options, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 			}
 			client, err := kgo.NewClient(options...)
 			if err != nil {
@@ -98,7 +103,11 @@ func onRabbitMQ(t *testing.T, o outbox) scenarios.Harness {
 				return err
 			}
 			return use(func(ctx context.Context, e scenarios.Event) error {
-				confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, "amq.topic", o.to("order.placed"), false, false, amqp.Publishing{MessageId: e.ID, Body: e.Body})
+				m := amqp.Publishing{MessageId: e.ID, Body: e.Body, DeliveryMode: amqp.Persistent}
+				if o.variant == transientMessages || o.variant == transientToQuorum {
+					m.DeliveryMode = 0 // the default
+				}
+				confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, "amq.topic", o.to("order.placed"), false, false, m)
 				if confirm != nil && !confirm.Wait() {
 					return errors.New("no confirm")
 				}
@@ -107,7 +116,12 @@ func onRabbitMQ(t *testing.T, o outbox) scenarios.Harness {
 		}
 	}
 	return rabbittest.Relay(t, o.database(t), writerOf(o, of), relayOf(o, of), rabbittest.Declare(func(ch *amqp.Channel) error {
-		_, err := ch.QueueDeclare("billing", true, false, false, false, nil)
+		arguments := amqp.Table{}
+		if o.variant == transientToQuorum {
+			arguments[amqp.QueueTypeArg] = amqp.QueueTypeQuorum
+		}
+		durable := o.variant != transientQueue
+		_, err := ch.QueueDeclare("billing", durable, false, false, false, arguments)
 		return errors.Join(err, ch.QueueBind("billing", "order.*", "amq.topic", false, nil))
 	}))
 }

@@ -57,6 +57,12 @@ const (
 	marksOnlyFirstTry
 	sendsAgainLater // whatever it has sent, a second later
 	marksLate       // right: it sends each event for a second, as if it saved its progress rarely
+
+	noAcks
+	leaderAck
+	transientQueue
+	transientMessages
+	transientToQuorum // right: a quorum queue stores each message
 )
 
 // dropping chooses the one event that the variant dropsOne loses in all its plans.
