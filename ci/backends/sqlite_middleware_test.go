@@ -29,7 +29,7 @@ type replies struct {
 func (s replies) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const claim = `INSERT INTO replies VALUES (?, ?, ?, NULL)
 		ON CONFLICT (key) DO UPDATE SET token = excluded.token, until = excluded.until WHERE body IS NULL AND until < ?`
-	ctx, key, token := r.Context(), r.Header.Get("Idempotency-Key"), rand.Text()
+	ctx, key, token := r.Context(), r.Header.Get("Authorization")+" "+r.Header.Get("Idempotency-Key"), rand.Text()
 	isClaimed, err := changed(s.db.ExecContext(ctx, claim, key, token, time.Now().Add(lease).UnixMilli(), time.Now().UnixMilli()))
 	if err != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)

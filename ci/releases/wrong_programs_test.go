@@ -360,7 +360,7 @@ func foldsCase(t *testing.T) scenarios.Harness { return inboxWrapper(t, strings.
 func replaysByKey(t *testing.T, ofSave func(context.Context) context.Context) scenarios.Harness {
 	const unlock = `return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0`
 	serve := func(rdb *redis.Client, endpoint http.Handler, r *http.Request) (status int, body string) {
-		key, token := r.Header.Get("Idempotency-Key"), rand.Text()
+		key, token := r.Header.Get("Authorization")+" "+r.Header.Get("Idempotency-Key"), rand.Text()
 		found, err := rdb.SetArgs(r.Context(), key, token, redis.SetArgs{Mode: "NX", Get: true, TTL: time.Minute}).Result()
 		if saved, isDone := strings.CutPrefix(found, "done:"); isDone {
 			return http.StatusCreated, saved
