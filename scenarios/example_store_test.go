@@ -10,35 +10,45 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
+var errHeld = errors.New("another worker has the message")
+
 // This store claims a message by its key alone. It cannot refuse a worker that comes back after its lease, so the test has to
 // accept that risk.
 func ExampleByKey() {
 	const window = 24 * time.Hour
+	type record struct {
+		until time.Time
+		done  bool
+	}
 	harness := scenarios.InMemory(func() scenarios.Store {
 		var mu sync.Mutex
-		blockedUntil := map[string]time.Time{}
+		records := map[string]record{}
 		return scenarios.ByKey{
-			TTL: window,
+			TTL:     window,
+			ErrBusy: errHeld,
 			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
 				mu.Lock()
 				defer mu.Unlock()
-				if c.Now().Before(blockedUntil[c.Key()]) {
+				switch old := records[c.Key()]; {
+				case !c.Now().Before(old.until):
+					records[c.Key()] = record{until: c.Now().Add(c.Lease())}
+					return true, nil
+				case old.done:
 					return false, nil
 				}
-				blockedUntil[c.Key()] = c.Now().Add(c.Lease())
-				return true, nil
+				return false, errHeld
 			},
 			Complete: func(_ context.Context, c scenarios.Call) error {
 				mu.Lock()
 				defer mu.Unlock()
-				blockedUntil[c.Key()] = c.Now().Add(window)
+				records[c.Key()] = record{until: c.Now().Add(window), done: true}
 				return nil
 			},
 		}
 	})
 	risk := scenarios.Accept(scenarios.LateWorker, "handlers time out long before their lease ends")
 
-	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options make this example quick and repeatable.
+	// In a test, write scenarios.Test(t, harness, risk). The other options make this example quick and repeatable.
 	report, err := scenarios.Explore(context.Background(), harness, risk,
 		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
@@ -57,12 +67,16 @@ func ExampleByClaim() {
 		records := map[string]record{}
 		return scenarios.ByClaim[int]{
 			Forever: true,
+			ErrBusy: errHeld,
 			Begin: func(_ context.Context, c scenarios.Call) (int, bool, error) {
 				mu.Lock()
 				defer mu.Unlock()
 				old := records[c.Key()]
-				if old.done || c.Now().Before(old.leaseUntil) {
+				if old.done {
 					return 0, false, nil
+				}
+				if c.Now().Before(old.leaseUntil) {
+					return 0, false, errHeld
 				}
 				token := old.token + 1
 				records[c.Key()] = record{token: token, leaseUntil: c.Now().Add(c.Lease())}
@@ -80,7 +94,7 @@ func ExampleByClaim() {
 		}
 	})
 
-	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options make this example quick and repeatable.
+	// In a test, write scenarios.Test(t, harness). The other options make this example quick and repeatable.
 	report, err := scenarios.Explore(context.Background(), harness,
 		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
@@ -102,7 +116,7 @@ func ExampleMarker() {
 	})
 	risk := scenarios.Accept(scenarios.CrashBlocksMessage, "a lost notification is better than a second one")
 
-	// In a test, write scenarios.Test(t, harness, risk, scenarios.Complete()). The other options make this example quick and repeatable.
+	// In a test, write scenarios.Test(t, harness, risk). The other options make this example quick and repeatable.
 	report, err := scenarios.Explore(context.Background(), harness, risk,
 		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)
@@ -132,7 +146,7 @@ func ExampleInbox() {
 		}
 	})
 
-	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other options make this example quick and repeatable.
+	// In a test, write scenarios.Test(t, harness). The other options make this example quick and repeatable.
 	report, err := scenarios.Explore(context.Background(), harness,
 		scenarios.Only(scenarios.Stepped), scenarios.Plans(300), scenarios.Seed(1))
 	fmt.Println(report.Verdict, err)

@@ -11,7 +11,7 @@ func TestBaselineOfReleaseStaysGreen(t *testing.T) {
 	testlevel.Long(t, "it compiles the release")
 	const test = " go test -count=1 "
 	tree := treeOfRelease(t)
-	s, _ := program{linked: userStore("dedup.go", "dedup_test.go", "memory.go", "memory_test.go")}.checkOut(t, tree)
+	s, _ := program{linked: userStore("dedup.go", "dedup_test.go")}.checkOut(t, tree)
 	s.mustBuild("cp go.mod old.mod && cp go.sum old.sum")
 	s.mustBuild("go mod edit -replace 'github.com/effectonce/effectonce=" + tree + "' old.mod")
 	// Behind a replace, the kit sees the version that go.mod requires only under -trimpath.

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -19,8 +20,8 @@ import (
 )
 
 const (
-	header   = "Idempotency-Key"
-	jsonType = "application/json"
+	keyHeader = "Idempotency-Key"
+	jsonType  = "application/json"
 )
 
 // reply is a claim until it has a status.
@@ -43,7 +44,8 @@ type Keys struct {
 }
 
 // once calls work, or else answer. work returns the reply that it has sent.
-func (k Keys) once(ctx context.Context, key string, work func() (reply, error), answer func(reply) error) error {
+func (k Keys) once(ctx context.Context, header func(string) string, work func() (reply, error), answer func(reply) error) error {
+	key := fmt.Sprintf("%q %q", header("Authorization"), header(keyHeader)) // in production, take the user's id instead of a credential
 	claim := reply{Token: rand.Text()}.String()
 	held, err := k.Redis.SetArgs(ctx, key, claim, redis.SetArgs{Mode: "NX", Get: true, TTL: 30 * time.Second}).Result()
 	var found reply
@@ -81,7 +83,7 @@ func (k Keys) HTTP(next http.Handler) http.Handler {
 			sent := reply{Status: recorder.Code, Body: recorder.Body.Bytes()}
 			return sent, answer(sent)
 		}
-		_ = k.once(r.Context(), r.Header.Get(header), work, answer)
+		_ = k.once(r.Context(), r.Header.Get, work, answer)
 	})
 }
 
@@ -101,7 +103,7 @@ func (k Keys) Gin(c *gin.Context) {
 		c.Next()
 		return reply{Status: w.Status(), Body: w.body.Bytes()}, nil
 	}
-	_ = k.once(c.Request.Context(), c.GetHeader(header), work, func(saved reply) error {
+	_ = k.once(c.Request.Context(), c.GetHeader, work, func(saved reply) error {
 		c.Data(saved.Status, jsonType, saved.Body)
 		c.Abort()
 		return nil
@@ -126,7 +128,7 @@ func (k Keys) Echo(next echo.HandlerFunc) echo.HandlerFunc {
 			return reply{Status: c.Response().Status, Body: w.body.Bytes()}, err
 		}
 		answer := func(saved reply) error { return c.Blob(saved.Status, jsonType, saved.Body) }
-		return k.once(c.Request().Context(), c.Request().Header.Get(header), work, answer)
+		return k.once(c.Request().Context(), c.Request().Header.Get, work, answer)
 	}
 }
 
@@ -136,5 +138,6 @@ func (k Keys) Fiber(c *fiber.Ctx) error {
 		return reply{Status: c.Response().StatusCode(), Body: c.Response().Body()}, err
 	}
 	answer := func(saved reply) error { return c.Status(saved.Status).Type("json").Send(saved.Body) }
-	return k.once(c.UserContext(), c.Get(header), work, answer)
+	header := func(name string) string { return c.Get(name) }
+	return k.once(c.UserContext(), header, work, answer)
 }

@@ -87,10 +87,10 @@ func TestGin(t *testing.T) {
 // FullPath has the route without its parameters.
 func TestGinKeyWithFullPath(t *testing.T) {
 	gin.SetMode(gin.TestMode)
-	scope := func(c *gin.Context) { c.Request.Header.Set(header, c.FullPath()+" "+c.GetHeader(header)) }
+	scope := func(c *gin.Context) { c.Request.Header.Set(keyHeader, c.FullPath()+" "+c.GetHeader(keyHeader)) }
 	scoped := func(k Keys, endpoint http.Handler) http.Handler { return ginWith(scope, k.Gin, gin.WrapH(endpoint)) }
 	r := explore(t, scoped, false, scenarios.Only(scenarios.Handwritten))
-	wantLine(t, r.Observed, "path parameter or user gets the first response; another route runs")
+	wantLine(t, r.Observed, "path parameter gets the first response; another route or user runs")
 }
 
 func TestEcho(t *testing.T) {
@@ -117,7 +117,7 @@ func explore(t *testing.T, in mount, ignoresErrors bool, options ...scenarios.Op
 
 func wantComplete(t *testing.T, in mount, ifClientGivesUp string) checker.Report {
 	t.Helper()
-	r := explore(t, in, false, scenarios.Complete())
+	r := explore(t, in, false)
 	if r.Completeness != checker.Complete {
 		t.Fatalf("want a complete pass:\n%s%v", r.Explain(), r.Shortfalls)
 	}

@@ -11,11 +11,11 @@ import (
 func TestOwnClock(t *testing.T) {
 	scenarios.Test(t, scenarios.InMemoryWithFakeClock(t, func() scenarios.Store {
 		s := NewMemory(24 * time.Hour)
-		return scenarios.ByKey{Lease: 30 * time.Second, TTL: 24 * time.Hour,
+		return scenarios.ByKey{Lease: 30 * time.Second, TTL: 24 * time.Hour, ErrBusy: ErrReserved,
 			Begin: func(_ context.Context, c scenarios.Call) (bool, error) {
 				return s.Reserve(c.Key(), time.Now(), 30*time.Second)
 			},
 			Complete: func(_ context.Context, c scenarios.Call) error { return s.Confirm(c.Key(), time.Now()) },
 		}
-	}), scenarios.Complete(), scenarios.Accept(scenarios.LateWorker, "handlers time out after 10 s"))
+	}), scenarios.Accept(scenarios.LateWorker, "handlers time out after 10 s"))
 }

@@ -1,34 +1,45 @@
 package dedup
 
 import (
+	"errors"
 	"sync"
 	"time"
 )
 
+var ErrReserved = errors.New("dedup: another worker has the message")
+
 // Memory is a message-dedup store whose entries end by themselves.
 type Memory struct {
-	mu   sync.Mutex
-	ends map[string]time.Time
-	ttl  time.Duration
+	mu      sync.Mutex
+	entries map[string]mark
+	ttl     time.Duration
 }
 
-func NewMemory(ttl time.Duration) *Memory { return &Memory{ends: map[string]time.Time{}, ttl: ttl} }
+type mark struct {
+	end    time.Time
+	isDone bool
+}
 
-// Reserve reports whether the key was free.
+func NewMemory(ttl time.Duration) *Memory { return &Memory{entries: map[string]mark{}, ttl: ttl} }
+
+// Reserve returns false without an error if the message is done.
 func (m *Memory) Reserve(key string, now time.Time, lease time.Duration) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now.Before(m.ends[key]) {
+	switch old := m.entries[key]; {
+	case !now.Before(old.end):
+		m.entries[key] = mark{end: now.Add(lease)}
+		return true, nil
+	case old.isDone:
 		return false, nil
 	}
-	m.ends[key] = now.Add(lease)
-	return true, nil
+	return false, ErrReserved
 }
 
 // Confirm keeps the key for the whole dedup window.
 func (m *Memory) Confirm(key string, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.ends[key] = now.Add(m.ttl)
+	m.entries[key] = mark{end: now.Add(m.ttl), isDone: true}
 	return nil
 }
