@@ -21,7 +21,7 @@ import (
 //     by key, and the test can accept its risks. If a lock allows only one Unlock, test its caller with scenarios.Idempotent.
 //   - Extend runs beside the owner's other calls. It is a violation if that makes the owner's Complete fail.
 //   - On a server, the kit completes 16 messages and lets the store forget them. If a table or a key without a TTL has kept
-//     them all, the pass is partial.
+//     them all, the test is inconclusive.
 //   - A millisecond more or less is not judged. For a ByClaim, [Call.Now] moves by a microsecond between two calls on a
 //     message, so the time can be the token.
 //

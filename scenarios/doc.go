@@ -3,17 +3,16 @@
 // Call [Test] with a message handler, a consume loop, an outbox relay or a dedup store. Most teams test their handler:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.MustRun(t)
 //		const schema = `CREATE TABLE …`
 //		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
-//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }), scenarios.Complete())
+//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }))
 //	}
 //
 // [Test] shows this test whole.
 //
 // # The names that you need
 //
-//   - In each test: [Test], [MustRun] and [Complete]. [Accept] states a risk that you can live with.
+//   - In each test: [Test]. [Accept] states a risk that you can live with.
 //   - For a handler: [Handler], [Message], and a [Database] from package pgtest, mariadbtest, sqlitetest or redistest. [Webhook]
 //     adapts an http.Handler, [Idempotent] a wrapper, and [Middleware] an Idempotency-Key middleware.
 //     [Both] joins two servers, and [InProcess] needs none.

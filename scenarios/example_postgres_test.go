@@ -11,7 +11,6 @@ import (
 // The handler writes the inbox row and the order in one transaction. Watch tells the kit where the effect is.
 func ExampleTest() {
 	t := exampleT // stands for the parameter of your test function
-	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 	scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {
@@ -35,5 +34,5 @@ func ExampleTest() {
 			}
 			return tx.Commit()
 		}
-	}), scenarios.Complete())
+	}))
 }

@@ -37,7 +37,7 @@ func ExampleWebhook() {
 		})
 	})
 
-	// In a test, write scenarios.Test(t, harness, scenarios.Complete()). The other option keeps this example quick.
+	// In a test, write scenarios.Test(t, harness). The other option keeps this example quick.
 	report, err := scenarios.Explore(context.Background(), harness, scenarios.Only(scenarios.Handwritten))
 	fmt.Println(report.Verdict, err)
 	// Output: pass <nil>

@@ -141,7 +141,7 @@ type Store = adapters.Store
 //	}
 //
 // Set Begin, Complete, and one of Prune, TTL and Forever. For a DONE message, Begin returns false or the error in ErrDone. If it
-// refuses a held message in the same way, the test cannot check NoLostEffect. All fields are documented at [adapters.ByClaim].
+// refuses a held message in the same way, the test fails as inconclusive. All fields are documented at [adapters.ByClaim].
 type ByClaim[C any] = adapters.ByClaim[C]
 
 // ByKey is a [Store] whose Begin returns only whether it granted the claim.
@@ -161,7 +161,7 @@ type ByClaim[C any] = adapters.ByClaim[C]
 //	}
 //
 // Set Begin, Complete, and one of Prune, TTL and Forever. For a DONE message, Begin returns false or the error in ErrDone. If it
-// refuses a held message in the same way, the test cannot check NoLostEffect. All fields are listed at [adapters.ByKey].
+// refuses a held message in the same way, the test fails as inconclusive. All fields are listed at [adapters.ByKey].
 //
 // If Complete calls Call.ApplyTx, it must skip the effect of a message that is already DONE.
 //

@@ -44,7 +44,7 @@ func Events(kinds ...string) Option {
 }
 
 // Expect gives the rows that a watch must return after all [Events], in any order. ", " separates the columns of a row. Without it the
-// kit expects what deliveries without faults leave, and the pass is partial if that depends on their order.
+// kit expects what deliveries without faults leave, and the test is inconclusive if that depends on their order.
 func Expect(watch string, rows ...string) Option {
 	return func(c *config.Config) {
 		if c.Expected == nil {

@@ -22,7 +22,7 @@ import (
 func RecoversWithin(d time.Duration) Option { return func(c *config.Config) { c.SetRecovery(d) } }
 
 // Outlasts is how long a writer may take to commit, and a broker may be down, without a relay losing an event. The kit waits so long in
-// real time. Without this option it waits 10 seconds, and a loss only makes the pass partial, because your test may have shorter
+// real time. Without this option it waits 10 seconds, and a loss only makes the test inconclusive, because your test may have shorter
 // intervals than production.
 func Outlasts(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("Outlasts", d, &c.Loop.Outlasts) }

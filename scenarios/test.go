@@ -15,13 +15,12 @@ import (
 )
 
 // Test tests the handler, consume loop, outbox relay or store that a harness opens. If the code violates an invariant, the test
-// fails with a small plan that can be replayed. It also fails if too little happened to decide, and says so in its first line.
-// A partial or inconclusive result begins with its cause, and says what to do.
+// fails with a small plan that can be replayed. It also fails if work is missing or a question is open. Such a result begins with
+// its cause, and says what to do.
 //
 // This is a whole test of a handler on Postgres. Watch tells the kit where the effect is:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.MustRun(t)
 //		const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 //		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 //		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {
@@ -45,7 +44,7 @@ import (
 //				}
 //				return tx.Commit()
 //			}
-//		}), scenarios.Complete())
+//		}))
 //	}
 //
 // For a dedup store, see [Store].

@@ -20,7 +20,6 @@ type TB interface {
 
 // Harness returns a harness for a store of your own on Postgres. You add Name and Open, and facts to Contract:
 //
-//	scenarios.MustRun(t)
 //	h := postgres.Harness(t, server.Need(t), "create table processed (…)")
 //	h.Name = "dedup"
 //	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) { … }

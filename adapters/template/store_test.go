@@ -12,7 +12,7 @@ import (
 // If your store has a server, replace InMemory with the method Store of a database from pgtest, mariadbtest or redistest.
 // scenarios/manual/store.md in the kit's repository shows how.
 func TestStore(t *testing.T) {
-	scenarios.Test(t, scenarios.InMemory(open), scenarios.Complete())
+	scenarios.Test(t, scenarios.InMemory(open))
 }
 
 // open makes an empty store, and names its functions. ByClaim fits, because Begin returns a row. If your Begin returns only a

@@ -18,7 +18,7 @@ func TestInboxOnSQLite(t *testing.T) {
 		return scenarios.Inbox{Forever: true, Once: func(ctx context.Context, c scenarios.Call) (bool, error) {
 			return inbox{db: db}.once(ctx, c.Key(), func(tx *sql.Tx) error { return c.ApplyTx(ctx, tx) })
 		}}
-	}), scenarios.Complete())
+	}))
 }
 
 func TestClaimsOnMemcached(t *testing.T) {
@@ -30,5 +30,5 @@ func TestClaimsOnMemcached(t *testing.T) {
 			Lease: lease, TTL: window, Begin: s.begin, Complete: s.complete, Close: s.close,
 			Contract: scenarios.Contract{Precision: 2 * time.Second}, // the clock of memcached sometimes skips a second
 		}
-	}), scenarios.Complete())
+	}))
 }

@@ -13,7 +13,7 @@ func TestMiddlewarePage(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "idempotency_key.go", "middleware_test.go")
 	s.useServersOfCaller()
-	const test = "EFFECTONCE_SEED=1 EFFECTONCE_COMPLETE=1 go test -count=1 -v ."
+	const test = "EFFECTONCE_SEED=1 go test -count=1 -v ."
 	s.mustPassOrSkip(test, "TestMiddleware: pass, complete")
 
 	s.edit("idempotency_key.go", "rdb.Set(ctx, ", "rdb.Set(r.Context(), ")
@@ -76,8 +76,8 @@ func TestResultPrintsItsRemedy(t *testing.T) {
 	testlevel.CI(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "memory.go", "memory_test.go")
 	const test = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
-	s.expect(test, 1, "INCONCLUSIVE", "what to do: Run the test without Only")
-	s.expect("EFFECTONCE_COMPLETE=0 "+test, 0, "TestMemory: pass, partial", "what to do: Run the test with the option scenarios.Complete()")
+	s.expect("EFFECTONCE_COMPLETE=1 "+test, 1, "INCONCLUSIVE", "what to do: Run the test without Only")
+	s.expect(test, 0, "TestMemory: pass, partial", "what to do: Run the test with the option scenarios.Complete()")
 }
 
 // mustPassOrSkip runs the test of a listing. It skips this test if the listing finds no server.
@@ -113,7 +113,12 @@ func TestReadmeWrapper(t *testing.T) {
 		t.Fatalf("the README's wrapper passed:\n%s", out)
 	}
 	wantExcerpt(t, out, blocks(t, readme, "text", 1)[0])
-	for option := range strings.Lines(acceptedRisksOfWrapper(t)) {
+	const fact = "scenarios.DiesOnPanic(),"
+	wantExcerpt(t, out, fact)
+	s.addOptions("wrapper_test.go", fact)
+	out, _ = s.run("EFFECTONCE_SEED=1 EFFECTONCE_KEEP=0 go test .")
+	_, risks, _ := strings.Cut(optionsOfWrapper(t), "\n")
+	for option := range strings.Lines(risks) {
 		withoutReason, _, _ := strings.Cut(option, `"`)
 		wantExcerpt(t, out, withoutReason)
 	}
@@ -127,7 +132,7 @@ func TestWrapperThatMarksFirst(t *testing.T) {
 	testlevel.Long(t, "it compiles and runs a listing in another module")
 	s := newModule(t, shownFiles(t, "../../README.md"))
 	s.useServersOfCaller()
-	s.edit("wrapper_test.go", "scenarios.Complete()", "scenarios.Complete(),\n"+acceptedRisksOfWrapper(t))
+	s.addOptions("wrapper_test.go", optionsOfWrapper(t))
 	out := s.mustPassOrSkip("EFFECTONCE_SEED=1 EFFECTONCE_OUT=runs go test -count=1 -v .", "TestDo: pass, ")
 	wantExcerpt(t, out, blocks(t, readFile(t, manual+"table.md"), "text", 3)[0])
 	s.expect("go tool gate -promised NoLostEffect runs", 1, "requires NoLostEffect")
@@ -136,7 +141,13 @@ func TestWrapperThatMarksFirst(t *testing.T) {
 	s.expect("go test -count=1 -failfast .", 1, "When the effect failed at first")
 }
 
-func acceptedRisksOfWrapper(t *testing.T) string {
+// addOptions edits a file whose only test has no options.
+func (s *userModule) addOptions(name, options string) {
+	s.t.Helper()
+	s.edit(name, "\t}))\n", "\t}),\n"+options+")\n")
+}
+
+func optionsOfWrapper(t *testing.T) string {
 	t.Helper()
 	return listingAfter(t, readFile(t, manual+"wrapper.md"), "## A wrapper that marks first")
 }

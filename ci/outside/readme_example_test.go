@@ -31,7 +31,7 @@ func TestReadmeHandlers(t *testing.T) {
 	s.useServersOfCaller()
 	pages := readFile(t, manual+"handler.md") + readFile(t, manual+"loop.md")
 	gate := shownCommands(t, readFile(t, manual+"ci.md"), "runs=")
-	out, err := s.run("set -e; export EFFECTONCE_COMPLETE=1 GOFLAGS=\"$GOFLAGS -v\"\n" + gate + "\ncp -R \"$runs\" copied")
+	out, err := s.run("set -e; export GOFLAGS=\"$GOFLAGS -v\"\n" + gate + "\ncp -R \"$runs\" copied")
 	if lacksServer(out) {
 		t.Skip(out)
 	}

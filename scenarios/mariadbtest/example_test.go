@@ -15,7 +15,6 @@ func Example() {
 }
 
 func testOrderHandler(t *testing.T) {
-	scenarios.MustRun(t)
 	const schema = `CREATE TABLE orders (n serial, event_id varchar(64) UNIQUE)`
 	db := mariadbtest.Database[*sql.DB](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)
 	scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {

@@ -2,7 +2,6 @@
 // server, applies your schema, and gives each worker its own connections:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.MustRun(t)
 //		scenarios.Test(t, mariadbtest.Handler(t, schema, func(db *sql.DB) scenarios.Handler {
 //			inbox := orders.NewInbox(db)
 //			return func(ctx context.Context, m scenarios.Message) error {
@@ -89,8 +88,8 @@ func Database[DB *sql.DB | string | scenarios.Address](t testing.TB, schema stri
 //	mariadbtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
 //
 // It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
-// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, a
-// pass is partial and a violation inconclusive.
+// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, the
+// test is inconclusive.
 //
 // Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights are
 // left out, because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create

@@ -14,7 +14,6 @@ import (
 // The handler writes the inbox row and the order in one transaction. Watch tells the kit where the effect is.
 func Example() {
 	t := exampleT // stands for the parameter of your test function
-	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 	scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {
@@ -38,13 +37,12 @@ func Example() {
 			}
 			return tx.Commit()
 		}
-	}), scenarios.Complete())
+	}))
 }
 
 // The inbox records the message in the transaction of its effect. The kit supplies that effect.
 func Example_store() {
 	t := exampleT // stands for the parameter of your test function
-	scenarios.MustRun(t)
 	db := pgtest.Database[*pgxpool.Pool](t, "CREATE TABLE inbox (key text PRIMARY KEY)")
 	scenarios.Test(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
 		return scenarios.Inbox{
@@ -61,5 +59,5 @@ func Example_store() {
 			},
 			Forever: true,
 		}
-	}), scenarios.Complete())
+	}))
 }

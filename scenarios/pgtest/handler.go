@@ -2,7 +2,6 @@
 // your schema, and gives each worker its own connections:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.MustRun(t)
 //		const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 //		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 //		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {
@@ -26,7 +25,7 @@
 //				}
 //				return tx.Commit()
 //			}
-//		}), scenarios.Complete())
+//		}))
 //	}
 //
 // Watch tells the kit where the effect is. Without a watch, the handler calls m.ApplyTx(ctx, tx) in place of its work.
@@ -34,7 +33,6 @@
 // The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
 //
 //	func TestInbox(t *testing.T) {
-//		scenarios.MustRun(t)
 //		db := pgtest.Database[*pgxpool.Pool](t, "CREATE TABLE inbox (key text PRIMARY KEY)")
 //		scenarios.Test(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
 //			return scenarios.Inbox{
@@ -51,7 +49,7 @@
 //				},
 //				Forever: true,
 //			}
-//		}), scenarios.Complete())
+//		}))
 //	}
 //
 // A *sql.DB runs on pgx. If your service uses lib/pq or another driver, name it with [WithDriver].
@@ -131,8 +129,8 @@ func Database[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing
 //	pgtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
 //
 // It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
-// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, a
-// pass is partial and a violation inconclusive.
+// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, the
+// test is inconclusive.
 //
 // Dumps of pg_dump work. The database that a file creates, connects to or alters is the test's. A role that a file needs is created, and
 // dropped after the last test that uses it.

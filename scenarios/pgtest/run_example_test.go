@@ -5,7 +5,6 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
-	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
 // exampleT is the test that runs an Example, because an Example cannot have a parameter.
@@ -24,7 +23,6 @@ func TestExampleOfStore(t *testing.T) {
 func runExample(t *testing.T, example func()) {
 	t.Helper()
 	t.Cleanup(examples.IgnoreSettings())
-	pgtest.Database[string](t, "") // skips this test without a server; the Example would fail
 	exampleT = t
 	example()
 }

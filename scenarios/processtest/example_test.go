@@ -17,7 +17,6 @@ func Example() {
 }
 
 func testOrderService(t *testing.T) {
-	scenarios.MustRun(t)
 	const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
 	db := pgtest.Database[string](t, schema).Watch("orders", `SELECT count(*) FROM orders WHERE event_id = $1`)
 	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {

@@ -1,7 +1,6 @@
 // Package processtest tests a service as it is deployed: each worker is a real process, in any language. A crash is SIGKILL, and a
 // shutdown is SIGTERM.
 //
-//	scenarios.MustRun(t)
 //	db := pgtest.Database[string](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
 //	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {
 //		app := processtest.Serve(alive, func(port string) processtest.Command {
@@ -22,8 +21,8 @@
 //   - The kit reuses processes, so it can miss a bug that depends on the moment of a start.
 //   - A shutdown is not checked if SIGTERM kills the process, or if it takes over 4 seconds.
 //   - SIGTERM goes to the command, but not to its children. SIGKILL follows after 4 seconds.
-//   - If your service sends a query after its response, for example to an access log, the search may not finish. The pass is
-//     then partial.
+//   - If your service sends a query after its response, for example to an access log, the search may not finish. The test is
+//     then inconclusive.
 //   - Without prlimit, the kit cannot see which process has sent a request. If the handler and a job send the same command, a
 //     fault may hit the wrong one.
 //   - If a start takes more than 40 ms, a crash in the search or in a random plan kills nothing. The kit only cuts the process

@@ -7,14 +7,12 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
-	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
 // Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it starts and kills real processes many times")
 	t.Cleanup(examples.IgnoreSettings())
-	pgtest.Database[string](t, "") // skips this test without a server; the Example would fail
 	if program := python(t, "flask, psycopg2"); filepath.IsAbs(program) {
 		t.Setenv("PATH", filepath.Dir(program)+string(os.PathListSeparator)+os.Getenv("PATH"))
 	}

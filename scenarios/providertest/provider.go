@@ -1,7 +1,6 @@
 // Package providertest stands for an HTTP service that your code calls, such as a payment or mail provider. Its requests are
 // effects: the kit counts them, schedules them between database requests, fails them, and loses their responses.
 //
-//	scenarios.MustRun(t)
 //	mails := providertest.New(providertest.Provider{})
 //	both := scenarios.Both(redistest.Database(t), mails)
 //	scenarios.Test(t, both.Handler(func(on scenarios.Two[*redis.Client, providertest.Endpoint]) scenarios.Handler {

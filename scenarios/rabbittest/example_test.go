@@ -17,7 +17,6 @@ func Example() {
 }
 
 func testConsumeLoop(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
 		conn, err := amqp.Dial(env.URL)
 		if err != nil {

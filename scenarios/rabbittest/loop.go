@@ -2,7 +2,6 @@
 // real server:
 //
 //	func TestOrdersConsumer(t *testing.T) {
-//		scenarios.MustRun(t)
 //		scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
 //			conn, err := amqp.Dial(env.URL)
 //			if err != nil {

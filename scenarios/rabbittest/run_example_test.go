@@ -5,13 +5,11 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/examples"
-	"github.com/effectonce/effectonce/scenarios/rabbittest"
 )
 
 // Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
 	testlevel.Long(t, "it plays a whole test on a real server")
 	t.Cleanup(examples.IgnoreSettings())
-	rabbittest.ServerURL(t) // skips this test without a server; the Example would fail
 	testConsumeLoop(t)
 }

@@ -2,14 +2,13 @@
 // worker its own client:
 //
 //	func TestOrders(t *testing.T) {
-//		scenarios.MustRun(t)
 //		const once = `if redis.call("SET", KEYS[1], 1, "NX", "EX", 86400) then redis.call("INCR", KEYS[2]) end return 1`
 //		db := redistest.Database(t).Watch("orders", "GET orders")
 //		scenarios.Test(t, db.Handler(func(client *redis.Client) scenarios.Handler {
 //			return func(ctx context.Context, m scenarios.Message) error {
 //				return client.Eval(ctx, once, []string{"done:" + m.ID, "orders"}).Err()
 //			}
-//		}), scenarios.Complete())
+//		}))
 //	}
 //
 // Watch tells the kit where the effect is; its query is a command. Without a watch, the handler calls m.Apply(ctx) in place of
@@ -18,7 +17,6 @@
 // The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
 //
 //	func TestMarks(t *testing.T) {
-//		scenarios.MustRun(t)
 //		const window = 24 * time.Hour
 //		risk := scenarios.Accept(scenarios.CrashBlocksMessage, "a lost notification is better than a second one")
 //		scenarios.Test(t, redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
@@ -28,7 +26,7 @@
 //				},
 //				TTL: window,
 //			}
-//		}), risk, scenarios.Complete())
+//		}), risk)
 //	}
 //
 // If your code selects a logical database by itself, the kit ages and restores that one, too, unless another test is using it.

@@ -29,7 +29,6 @@ var errSharedClosed = errors.New("backend: the shared server was closed")
 //	}
 //
 //	func TestPing(t *testing.T) {
-//		scenarios.MustRun(t)
 //		url := redis.Need(t).DSN()
 //		...
 //	}

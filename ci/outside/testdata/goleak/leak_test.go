@@ -28,22 +28,18 @@ func TestMain(m *testing.M) {
 const schema = `CREATE TABLE inbox (id varchar(200) PRIMARY KEY)`
 
 func TestPostgres(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, pgtest.Handler(t, schema, inbox(`INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING`)))
 }
 
 func TestMariaDB(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, mariadbtest.Handler(t, schema, inbox(`INSERT IGNORE INTO inbox VALUES (?)`)))
 }
 
 func TestRedis(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Handler(t, claim))
 }
 
 func TestRedisWithSubscription(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Database(t).Service(func(alive context.Context, rdb *redis.Client) scenarios.Handler {
 		subscription := rdb.Subscribe(alive, "cancel")
 		go func() {

@@ -19,5 +19,5 @@ func TestDedup(t *testing.T) {
 		Name:     "dedup",
 		Contract: model.Contract{CompletesByKey: "a handler stops long before its lease ends"},
 		Open:     scenarios.Shared(func() model.Store { return adapters.From(New(), record) }),
-	}, scenarios.Complete())
+	})
 }

@@ -12,7 +12,6 @@ import (
 )
 
 func TestEmails(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Handler(t, func(rdb *redis.Client) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {
 			before, err := rdb.SetArgs(ctx, m.ID, "claimed", redis.SetArgs{Mode: "NX", Get: true, TTL: scenarios.Lease}).Result()

@@ -11,10 +11,9 @@ import (
 )
 
 func TestInbox(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, pgtest.Database[*pgxpool.Pool](t, InboxTable).Store(func(pool *pgxpool.Pool) scenarios.Store {
 		return scenarios.Inbox{Forever: true, Once: func(ctx context.Context, c scenarios.Call) (bool, error) {
 			return Once(ctx, pool, c.Key(), func(tx pgx.Tx) error { return c.ApplyTx(ctx, tx) })
 		}}
-	}), scenarios.Complete())
+	}))
 }

@@ -29,19 +29,17 @@ func claim(ctx context.Context, r *redis.Client, key, value string) (granted boo
 
 // This test fails, because Release can delete a successor's claim, or the record that says DONE.
 func TestLock(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Database(t).Store(func(r *redis.Client) scenarios.Store {
 		return scenarios.ByKey{Lease: lease, TTL: window, ErrBusy: errBusy,
 			Begin:    func(ctx context.Context, c scenarios.Call) (bool, error) { return claim(ctx, r, c.Key(), "PROCESSING") },
 			Complete: func(ctx context.Context, c scenarios.Call) error { return r.Set(ctx, c.Key(), "DONE", window).Err() },
 			Release:  func(ctx context.Context, c scenarios.Call) error { return r.Del(ctx, c.Key()).Err() },
 		}
-	}), scenarios.Complete())
+	}))
 }
 
 // This test passes. Each claim has a token, and each write happens only while the key holds that token.
 func TestLockWithToken(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Database(t).Store(func(r *redis.Client) scenarios.Store {
 		const ifOwner = `return redis.call('GET', KEYS[1]) == ARGV[1] and `
 		return scenarios.ByClaim[string]{Lease: lease, TTL: window, ErrBusy: errBusy,
@@ -57,5 +55,5 @@ func TestLockWithToken(t *testing.T) {
 				return r.Eval(ctx, ifOwner+`redis.call('DEL', KEYS[1])`, []string{c.Key()}, token).Err()
 			},
 		}
-	}), scenarios.Complete())
+	}))
 }

@@ -10,7 +10,6 @@ import (
 )
 
 func TestResponses(t *testing.T) {
-	scenarios.MustRun(t)
 	scenarios.Test(t, redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
 		s := Responses{client}
 		return scenarios.ByKey{Lease: Lease, TTL: TTL, ErrBusy: ErrInFlight, // 30 s and 24 hours
@@ -22,7 +21,7 @@ func TestResponses(t *testing.T) {
 			Complete: func(ctx context.Context, c scenarios.Call) error { return s.Save(ctx, c.Key(), c.Result()) },
 			Release:  func(ctx context.Context, c scenarios.Call) error { return s.Unlock(ctx, c.Key()) },
 		}
-	}), scenarios.Complete(),
+	}),
 		scenarios.Accept(scenarios.LateWorker, "handlers time out after 10 s"),
 		scenarios.Accept(scenarios.ReleaseAfterComplete, "the middleware unlocks only if it saves nothing"))
 }
