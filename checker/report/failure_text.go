@@ -287,6 +287,17 @@ func (p *printer) options(heading string, options []string, findings []NumberedF
 	}
 	for _, option := range options {
 		numbers := numbersOf(findings, func(f Finding) bool { return slices.Contains(f.Lines, option) })
+		if !isAcceptance(option) && leavesPartOfFinding(option, findings) {
+			numbers = "only a part of " + numbers
+		}
 		p.line(fmt.Sprintf("    %s, // %s", wording.Printable(option), numbers))
 	}
+}
+
+// leavesPartOfFinding reports whether an option rules out only some of the findings that share a number.
+func leavesPartOfFinding(option string, findings []NumberedFinding) bool {
+	lacksOption := func(f NumberedFinding) bool { return !slices.Contains(f.Lines, option) }
+	return slices.ContainsFunc(findings, func(f NumberedFinding) bool {
+		return !lacksOption(f) && slices.ContainsFunc(withNumber(findings, f.Number), lacksOption)
+	})
 }

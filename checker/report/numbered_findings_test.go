@@ -139,3 +139,14 @@ end 2
 		t.Errorf("want the request once, and both replies:\n%s", r.Explain())
 	}
 }
+
+func TestFactSaysIfItLeavesPartOfFinding(t *testing.T) {
+	const line = "scenarios.DiesOnPanic()"
+	afterPanic := lostWhen(fault, "a.go:1", "Mark later.")
+	afterPanic.Lines = []string{line}
+	for advice, want := range map[string]string{"Mark later.": line + ", // only a part of 1\n", "Use a lease.": line + ", // 2\n"} {
+		if text := reportOf(lostWhen(crash, "a.go:1", advice), afterPanic).Explain(); !strings.Contains(text, want) {
+			t.Errorf("want %q in:\n%s", want, text)
+		}
+	}
+}

@@ -23,6 +23,10 @@ func BenchmarkListings(b *testing.B) {
 		}
 		b.Run(p.name, func(b *testing.B) {
 			files, tests := p.filesIn(b, tree)
+			if relay, exists := files["right_forwarder_test.go"]; exists { // it links lib/pq, so today's kit asks for the driver
+				const db = "pgtest.Migrated[*sql.DB](t, Migrate)"
+				files["right_forwarder_test.go"] = strings.Replace(relay, db, "pgtest.WithPgx("+db+")", 1)
+			}
 			before, after := buildAgainst(b, tree, files), buildAgainst(b, today, files)
 			for _, test := range tests {
 				b.Run(test+"/"+release, func(b *testing.B) { measureTest(b, before, test) })

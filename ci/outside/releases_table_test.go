@@ -63,4 +63,16 @@ type exception struct {
 	file, before, after string // the edit after which the test passes
 }
 
-func exceptions() []exception { return nil }
+func exceptions() []exception {
+	hidesRefusal := func(test, file string) exception {
+		return exception{
+			program: "stores", test: test, failure: "INCONCLUSIVE.*Begin refuses a held message and a DONE one alike", row: "`Begin` refuses a held",
+			file: file, before: "scenarios.Complete()", after: `scenarios.Complete(), scenarios.Accept(scenarios.CrashBlocksMessage, "at most once")`,
+		}
+	}
+	return []exception{
+		hidesRefusal("TestMemory", "memory_test.go"),
+		hidesRefusal("TestOwnClock", "clock_test.go"),
+		hidesRefusal("TestLease", "lease_test.go"),
+	}
+}

@@ -23,6 +23,7 @@ const (
 	onMariaDB  = "INSERT IGNORE INTO inbox VALUES (?)"
 )
 
+// golang-migrate links lib/pq, so each test on Postgres names its driver.
 func TestGoose(t *testing.T) {
 	db := pgtest.Migrated[*sql.DB](t, func(ctx context.Context, dsn string) error {
 		db, err := goose.OpenDBWithDriver("pgx", dsn)
@@ -32,7 +33,7 @@ func TestGoose(t *testing.T) {
 		defer db.Close()
 		return goose.UpContext(ctx, db, "goose")
 	})
-	scenarios.Test(t, db.Handler(inbox(onPostgres)))
+	scenarios.Test(t, pgtest.WithPgx(db).Handler(inbox(onPostgres)))
 }
 
 func migrateUp(url string) error {
@@ -46,7 +47,7 @@ func migrateUp(url string) error {
 
 func TestGolangMigrate(t *testing.T) {
 	db := pgtest.Migrated[*sql.DB](t, func(_ context.Context, dsn string) error { return migrateUp(dsn) })
-	scenarios.Test(t, db.Handler(inbox(onPostgres)))
+	scenarios.Test(t, pgtest.WithPgx(db).Handler(inbox(onPostgres)))
 }
 
 func TestGolangMigrateOnMariaDB(t *testing.T) {
@@ -55,7 +56,8 @@ func TestGolangMigrateOnMariaDB(t *testing.T) {
 }
 
 func TestFolder(t *testing.T) {
-	scenarios.Test(t, pgtest.FromFiles[*sql.DB](t, os.DirFS("migrate")).Handler(inbox(onPostgres)))
+	db := pgtest.FromFiles[*sql.DB](t, os.DirFS("migrate"))
+	scenarios.Test(t, pgtest.WithPgx(db).Handler(inbox(onPostgres)))
 }
 
 //go:embed goose

@@ -27,7 +27,7 @@ func forwarding(t *testing.T, confirms bool) scenarios.Harness {
 		config.Publish.ConfirmDelivery = confirms
 		return Forward(ctx, db, config)
 	}
-	return rabbittest.Relay(t, pgtest.Migrated[*sql.DB](t, Migrate), write, relay, rabbittest.Declare(func(ch *amqp091.Channel) error {
+	return rabbittest.Relay(t, pgtest.WithPgx(pgtest.Migrated[*sql.DB](t, Migrate)), write, relay, rabbittest.Declare(func(ch *amqp091.Channel) error {
 		_, err := ch.QueueDeclare("orders", true, false, false, false, nil)
 		return err
 	}))

@@ -80,15 +80,15 @@ func (s *suite) collidingKeys() []string {
 // choosesKeys reports whether a plan may give its messages any id. Watches and jobs find a message by its UUID.
 func (s *suite) choosesKeys() bool { return !s.Watches() && !s.workers.fetch && s.Config.Events == nil }
 
-// nestedKeys sends each colliding key before, during and after the message whose record it names.
+// nestedKeys sends each colliding key during, before and after the message whose record it names.
 func (s messageWorkload) nestedKeys() (scenes []playscenes.Scene) {
 	if !s.choosesKeys() {
 		return nil
 	}
 	for _, key := range s.collidingKeys() {
 		for _, order := range []struct{ when, steps string }{
-			{"before", "w2 deliver k2; w1 deliver k1; w2 deliver k2"},
 			{"during", stalls + "; w2 deliver k2; w1 continue"},
+			{"before", "w2 deliver k2; w1 deliver k1; w2 deliver k2"},
 			{"after", "w1 deliver k1; w2 deliver k2; w1 deliver k1"},
 		} {
 			title := fmt.Sprintf("the key %s, which names a record of <id>, came %s that message", key, order.when)
