@@ -164,13 +164,16 @@ func withRemark(start, remark string) (lines []string) {
 	return lines
 }
 
+// OpenQuestion is the remark of a row in doubt.
+const OpenQuestion = "no harm was found, but the run has left a question open"
+
 // InDoubt returns the table of a run with a doubt, in which no row can promise anything.
 func (t Table) InDoubt() Table {
 	t = slices.Clone(t)
 	for i, row := range t {
 		if row.Result == RowOnce || row.Result == RowAtLeastOnce {
 			t[i].Result = RowPartial
-			t[i].Why = "no harm was found, but the run has left a question open"
+			t[i].Why = OpenQuestion
 		}
 	}
 	return t

@@ -62,7 +62,7 @@ func inLoop(explain func(*Loop, *messagelog.Message) (string, Advice)) explanati
 func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 	sentence, a := explanations()[v.Kind](v)
 	if v.Of.HasUnusualKey {
-		a = OnUnusualKey(a)
+		a = OnUnusualKey(a, v.Log)
 	}
 	sentence = "When " + v.Log.Scene + ", " + sentence + "."
 	if v.Log.Has(model.OfMiddleware) && !v.Log.OfRelay() {

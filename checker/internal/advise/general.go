@@ -105,7 +105,10 @@ func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.In
 }
 
 // OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.
-func OnUnusualKey(a Advice) Advice {
-	return a.So("Store each key byte for byte, in a column with a binary collation, and give each kind of record in Redis a prefix " +
-		"of its own. Or refuse such a key with an error before the work.")
+func OnUnusualKey(a Advice, l *model.DeliveryLog) Advice {
+	isPlain := func(e model.DeliveryEvent) bool { return e.What == model.UnusualKey && e.Detail == model.PlainKey }
+	if slices.ContainsFunc(l.Events, isPlain) { // the other key names one of its records
+		return a.So("Give each kind of record a prefix of its own, such as lock:KEY and result:KEY, or refuse such a key before the work.")
+	}
+	return a.So("Store each key byte for byte, in a column with a binary collation, or refuse it with an error before the work.")
 }

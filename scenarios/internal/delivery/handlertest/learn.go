@@ -45,7 +45,7 @@ type profile struct {
 	workTime         time.Duration       // the part of it in which the handler works or sleeps without a request
 	changes          int                 // how often the watched data changes from the acknowledgement on
 	deliveries       []cleanDelivery     // the first one at each place of an order
-	rows             []observe.CleanRows // of the watched tables
+	rows             []observe.CleanRows // by table
 	prepared         []int               // numbers of messages for which the oracle is ready
 
 	wrapperTraits

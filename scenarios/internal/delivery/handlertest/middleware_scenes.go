@@ -21,14 +21,20 @@ func (s *suite) implicitStatus() []playscenes.Scene {
 	return []playscenes.Scene{scene}
 }
 
-// reusedKeys has a scene for each difference that the middleware must keep apart. Both requests come again, because the second one
+// reusedKeys has two scenes for each difference that the middleware must keep apart. Both requests come again, because the second one
 // may have replaced the record of the first.
 func (s *suite) reusedKeys() (scenes []playscenes.Scene) {
 	for _, r := range s.http.reuses {
-		if s.Config.KeepsApart(r.difference) {
-			p := r.planWith("w1 deliver k1; w2 deliver k2; w2 deliver k1; w1 deliver k2")
-			scenes = append(scenes, playscenes.Scene{Title: "one key came with another " + r.part, Tag: rows.ReusedKeys, Plan: p})
+		if !s.Config.KeepsApart(r.difference) {
+			continue
 		}
+		title := "one key came with another " + r.part
+		later := r.planWith("w1 deliver k1; w2 deliver k2; w2 deliver k1; w1 deliver k2")
+		meanwhile := r.planWith(stalls + "; w2 deliver k2; w1 continue")
+		meanwhile.Steps[1].Shared = s.sharesHandler() // a process may join the requests for one key, as singleflight does
+		scenes = append(scenes,
+			playscenes.Scene{Title: title, Tag: rows.ReusedKeys, Plan: later},
+			playscenes.Scene{Title: title + " at once", Tag: rows.ReusedKeys, Plan: meanwhile})
 	}
 	return playscenes.OnDemand(scenes...)
 }

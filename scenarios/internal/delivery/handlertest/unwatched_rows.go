@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -55,5 +56,16 @@ func (x *execution) askAboutRepeatedRows(ctx context.Context) error {
 	if x.happened(0, model.ResultBeyond, model.ResultShort, model.WindowOver, model.MessageAside) {
 		return nil
 	}
-	return x.AskAboutRepeatedRows(ctx, x.messages, x.suite.clean.rows, x.suite.Tell(x.Plan).Title)
+	tables := x.suite.clean.rows
+	if !x.isOnlyRace() { // another table may log each attempt and each takeover
+		tables = slices.DeleteFunc(slices.Clone(tables), func(t observe.CleanRows) bool { return !t.IsWatched })
+	}
+	return x.AskAboutRepeatedRows(ctx, x.messages, tables, x.suite.Tell(x.Plan).Title)
+}
+
+// isOnlyRace reports whether each delivery has succeeded, without a fault or a pause.
+func (x *execution) isOnlyRace() bool {
+	hasFault := func(step plan.Step) bool { return step.Fault != plan.NoFault && step.Fault != plan.Stall }
+	failed := x.happened(0, model.HandlerError, model.EffectFails, model.WorkerCrashed, model.ServerCrashed, model.TimePasses)
+	return !failed && !slices.ContainsFunc(x.Plan.Steps, hasFault)
 }

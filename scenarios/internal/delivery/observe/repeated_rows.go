@@ -62,23 +62,21 @@ type CleanRows struct {
 	copies            map[string]int // of each row of a message, by its steady values
 }
 
-// LearnRows reads the watched tables after two clean messages. A function or a view hides which tables a watch reads. If no query
-// names a table, all of them count.
+// LearnRows reads the tables after two clean messages. A function or a view hides which tables a watch reads. If no query
+// names a table, all of them count as watched.
 func (d *Data) LearnRows(ctx context.Context, ms *Messages) ([]CleanRows, error) {
 	tables, err := d.Tables(ctx)
 	if err != nil {
 		return nil, err
 	}
-	watched := slices.DeleteFunc(slices.Clone(tables), func(t SQLTable) bool { return !t.IsWatched })
-	if len(watched) > 0 {
-		tables = watched
-	}
+	namesTable := slices.ContainsFunc(tables, func(t SQLTable) bool { return t.IsWatched })
 	var learned []CleanRows
 	for _, t := range tables {
 		all, err := t.server.Table(ctx, d.namespace, t.Name)
 		if err != nil {
 			return nil, err
 		}
+		t.IsWatched = t.IsWatched || !namesTable
 		if clean := cleanRowsOf(t, ms, all); clean.ofMessage > 0 {
 			learned = append(learned, clean)
 		}

@@ -9,12 +9,14 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
 // A store can give each answer correctly, and still harm its callers. Only the team knows whether it does, so the test asks.
 
-const hiddenRefusal = "Begin refuses a held message and a DONE one alike. A caller that acknowledges both loses the message if its holder fails. " +
-	"Tell them apart, and set ErrBusy or ErrDone. If a message may be lost then, " +
+const hiddenRefusal = "in this test, Begin refuses a held message and a DONE one alike. " +
+	"A caller that acknowledges both loses the message if its holder fails. " +
+	"Tell them apart, and set ErrBusy, ErrDone or ByClaim.Done. If a message may be lost then, " +
 	`add scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`
 
 // questions returns those that the test has not answered.
@@ -30,6 +32,15 @@ func (g *Campaign) questions() (open []checker.Note) {
 		open = append(open, note.New(note.ShortWindow, fmt.Sprintf(format, ttl, config.LongestRedeliveryWithin(ttl))))
 	}
 	return open
+}
+
+// doubtOf returns the remark for a row that an open question concerns, or nothing.
+func (g *Campaign) doubtOf(cause model.Cause) string {
+	causeOf := map[note.Kind]model.Cause{note.HiddenRefusal: model.CrashedWorker, note.ShortWindow: rows.Redelivery}
+	if slices.ContainsFunc(g.questions(), func(question checker.Note) bool { return causeOf[question.Kind] == cause }) {
+		return report.OpenQuestion
+	}
+	return ""
 }
 
 // hasShortTTL is false for a TTL that plans await in real time, because the kit has asked for that one.

@@ -48,7 +48,7 @@ func (g *Campaign) table(t *Totals) (table checker.Table) {
 		for _, row := range causeRows() {
 			table = append(table, g.resultOf(row, t, &r))
 		}
-		if len(r.Doubts) > 0 {
+		if len(r.Doubts) > len(g.questions()) { // a question concerns only one row
 			table = table.InDoubt()
 		}
 	}
@@ -61,7 +61,7 @@ func (g *Campaign) resultOf(row causeRow, t *Totals, r *checker.Report) checker.
 		return result
 	}
 	result.Result = checker.RowOnce
-	result.Why = cmp.Or(g.missingWork(row, t, r), limitOfPromise(row.cause, g.Target.Contract, r))
+	result.Why = cmp.Or(g.missingWork(row, t, r), limitOfPromise(row.cause, g.Target.Contract, r), g.doubtOf(row.cause))
 	if result.Why != "" {
 		result.Result = checker.RowPartial
 	}
