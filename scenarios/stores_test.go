@@ -37,7 +37,7 @@ func TestMemory(t *testing.T) {
 	options := complete(onTerminal(t))
 	if !worker.HasTwoCores() {
 		machineFellShort.Store(true)
-		options = []scenarios.Option{onTerminal(t)}
+		options = []scenarios.Option{onTerminal(t), scenarios.AllowPartial()}
 	}
 	scenarios.Test(t, memoryHarness(), options...)
 }
