@@ -27,7 +27,7 @@ func TestClaimsOnMemcached(t *testing.T) {
 	scenarios.Test(t, scenarios.OnServer(server, func(addr string) scenarios.Store {
 		s := connectMemcached(addr)
 		return scenarios.ByClaim[string]{
-			Lease: lease, TTL: window, Begin: s.begin, Complete: s.complete, Close: s.close,
+			Lease: lease, TTL: window, ErrBusy: errBusy, Begin: s.begin, Complete: s.complete, Close: s.close,
 			Contract: scenarios.Contract{Precision: 2 * time.Second}, // the clock of memcached sometimes skips a second
 		}
 	}))

@@ -41,7 +41,7 @@ func memcachedWith(f flaw) func(addr string) scenarios.Store {
 func openMemcached(addr string, f flaw) scenarios.ByClaim[string] {
 	s := connectMemcached(addr)
 	s.flaw = f
-	return scenarios.ByClaim[string]{Lease: lease, TTL: window, Begin: s.begin, Complete: s.complete, Close: s.close, Contract: coarse}
+	return scenarios.ByClaim[string]{Lease: lease, TTL: window, ErrBusy: errBusy, Begin: s.begin, Complete: s.complete, Close: s.close, Contract: coarse}
 }
 
 // The clock of memcached counts seconds, and sometimes skips one.
@@ -59,19 +59,28 @@ func (s memcachedClaims) begin(_ context.Context, c scenarios.Call) (string, boo
 	write := s.Add
 	if s.flaw == race {
 		if _, err := s.Get(hashed(c)); !errors.Is(err, memcache.ErrCacheMiss) {
-			return "", false, err
+			return "", false, s.refusal(c)
 		}
 		write = s.Set
 	}
 	token := rand.Text()
 	err := write(&memcache.Item{Key: hashed(c), Value: []byte(token), Expiration: int32(lease.Seconds())})
 	if errors.Is(err, memcache.ErrNotStored) {
-		return "", false, nil
+		return "", false, s.refusal(c)
 	}
 	if err != nil && s.flaw == cleansUp {
 		_ = s.Delete(hashed(c))
 	}
 	return token, err == nil, err
+}
+
+// refusal returns nil only if the message is DONE.
+func (s memcachedClaims) refusal(c scenarios.Call) error {
+	item, err := s.Get(hashed(c))
+	if err != nil || string(item.Value) == done {
+		return err
+	}
+	return errBusy
 }
 
 func (s memcachedClaims) complete(_ context.Context, c scenarios.Call, token string) error {

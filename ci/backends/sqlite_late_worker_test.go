@@ -32,7 +32,7 @@ func TestTakeoverByDeleteAndInsert(t *testing.T) {
 			}
 			return scenarios.ByKey{Lease: lease, TTL: window, Begin: begin, Complete: complete}
 		})
-		if r := explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Accept(scenarios.LateWorker, "it completes by key")); r.Verdict != want {
+		if r := explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Accept(scenarios.LateWorker, "it completes by key"), acceptsBareRefusal); r.Verdict != want {
 			t.Errorf("want %s:\n%s", want, r.Explain())
 		}
 	}

@@ -36,7 +36,7 @@ func (s setting) oneProcess(t testing.TB, schema string, open func(*sql.DB) scen
 }
 
 func TestSQLiteHasOnlyFaultsOfFile(t *testing.T) {
-	r := wantComplete(t, modernc().store(t, claimsSchema, claimsWith(none)))
+	r := wantComplete(t, modernc().store(t, claimsSchema, claimsWith(none)), acceptsBareRefusal)
 	if slices.Contains(r.Scope.FaultClasses, "network") || len(r.Toxics)+len(r.Scope.OfServer) > 0 {
 		t.Errorf("the pass claims the classes %v, and the toxics %v", r.Scope.FaultClasses, r.Toxics)
 	}
@@ -50,7 +50,7 @@ func TestRightSQLiteStores(t *testing.T) {
 		{"immediate", "sqlite3", "app.db?_journal_mode=WAL&_txlock=immediate"},
 		{"no busy timeout", "sqlite", "app.db"},
 	} {
-		t.Run(s.name+"/claims", func(t *testing.T) { wantComplete(t, s.store(t, claimsSchema, claimsWith(none))) })
+		t.Run(s.name+"/claims", func(t *testing.T) { wantComplete(t, s.store(t, claimsSchema, claimsWith(none)), acceptsBareRefusal) })
 		t.Run(s.name+"/inbox", func(t *testing.T) { wantComplete(t, s.store(t, inboxSchema, inboxWith(none))) })
 		t.Run(s.name+"/GORM", func(t *testing.T) { wantComplete(t, s.store(t, "", inboxOnGORM)) })
 	}
@@ -81,7 +81,7 @@ func TestOneProcessFailsStatements(t *testing.T) {
 
 func TestOneProcessMayLockInMemory(t *testing.T) {
 	needsLongLevel(t)
-	wantComplete(t, mattn().oneProcess(t, claimsSchema, lockedInMemory))
+	wantComplete(t, mattn().oneProcess(t, claimsSchema, lockedInMemory), acceptsBareRefusal)
 	wantViolation(t, mattn().oneProcess(t, claimsSchema, claimsWith(race)), model.ExclusiveClaim)
 }
 
@@ -128,7 +128,7 @@ func TestSQLiteLeavesPathOfDSNAlone(t *testing.T) {
 
 func BenchmarkSQLitePass(b *testing.B) {
 	for b.Loop() {
-		wantComplete(b, mattn().store(b, claimsSchema, claimsWith(none)))
+		wantComplete(b, mattn().store(b, claimsSchema, claimsWith(none)), acceptsBareRefusal)
 	}
 }
 

@@ -29,7 +29,13 @@ const (
 
 const done = "DONE"
 
-var errLost = errors.New("the claim is lost")
+var (
+	errLost = errors.New("the claim is lost")
+	errBusy = errors.New("another worker holds the message")
+)
+
+// acceptsBareRefusal answers the question about a Begin that only returns false.
+var acceptsBareRefusal = scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
 
 func needsLongLevel(t *testing.T) {
 	if level := os.Getenv("TEST_EFFECTONCE_LEVEL"); level != "" && level != "long" {

@@ -15,7 +15,7 @@ import (
 func TestDeadLetterWithHalfAnEffectIsInDoubt(t *testing.T) {
 	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
-	for buries, want := range map[bool]string{true: "pass … put aside with half of its effect", false: "pass … []"} {
+	for buries, want := range map[bool]string{true: "inconclusive … put aside with half of its effect", false: "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, `CREATE TABLE dead (id text); CREATE TABLE ledger (id text, amount int, UNIQUE (id, amount))`).
 			Watch("ledger", `SELECT amount FROM ledger WHERE id = $1`).DeadLetters(`SELECT count(*) FROM dead WHERE id = $1`)
 		expect(t, want, observed(t, d, stopAtError, func(ctx context.Context, db *sql.DB, p payment) error {
@@ -35,7 +35,7 @@ func TestDeadLetterWithHalfAnEffectIsInDoubt(t *testing.T) {
 func TestDuplicateUnderTheMaskIsInDoubt(t *testing.T) {
 	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
-	for later, want := range map[string]string{"5 minutes": "pass … a duplicate changes plan.until", "0": "pass … []"} {
+	for later, want := range map[string]string{"5 minutes": "inconclusive … a duplicate changes plan.until", "0": "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, `CREATE TABLE plans (id text PRIMARY KEY, until timestamptz)`).Watch("plan", `SELECT until FROM plans WHERE id = $1`)
 		expect(t, want, observed(t, d, stopAtError, func(ctx context.Context, db *sql.DB, p payment) error {
 			_, err := db.ExecContext(ctx, `INSERT INTO plans VALUES ($1, now()) ON CONFLICT (id) DO UPDATE SET until = plans.until + $2::interval`, p.ID, later)
@@ -48,7 +48,7 @@ func TestDuplicateUnderTheMaskIsInDoubt(t *testing.T) {
 func TestLossOfOccasionalEffectIsInDoubt(t *testing.T) {
 	testlevel.Long(t, "it waits for rebalances and retries in many scenes")
 	t.Parallel()
-	for sendsLate, want := range map[bool]string{true: `pass … the effect \"voucher\" failed, and its message ended without it`, false: "pass … []"} {
+	for sendsLate, want := range map[bool]string{true: `inconclusive … the effect \"voucher\" failed, and its message ended without it`, false: "pass … []"} {
 		d := pgtest.Database[*sql.DB](t, shopSchema).Watch("stamps", `SELECT balance FROM account`)
 		expect(t, want, loopOn(t, d, func(ctx context.Context, db *sql.DB, m scenarios.Message) error {
 			stamps := 0

@@ -96,5 +96,5 @@ func TestDatabaseCrashes(t *testing.T) {
 		}
 		return err
 	}
-	expect(t, "pass … The server lost committed rows", loopOn(t, d, inbox, stopAtError), crash)
+	expect(t, "inconclusive … The server lost committed rows", loopOn(t, d, inbox, stopAtError), crash)
 }

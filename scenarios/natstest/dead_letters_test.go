@@ -105,7 +105,7 @@ func TestWhereFailedMessageEnds(t *testing.T) {
 		"only advisories of naks":     {burying{dead: events("MSG_NAKED.>"), maxDeliver: 20}, limit, "GIVEN UP … after 20 deliveries"},
 		"limit out of reach":          {burying{maxDeliver: 1000, backOff: 50 * time.Millisecond}, limit, "pass … what happens at the delivery limit of 1000"},
 		"dead letter":                 {burying{copiesAt: 3}, copies, "pass … the broker failed the publish to DEAD … lost its reply to the publish to DEAD"},
-		"dead letter for ten seconds": {burying{dead: jetstream.StreamConfig{MaxAge: 10 * time.Second}, copiesAt: 1}, "three times", "pass … deletes a dead letter in DEAD after only 10s"},
+		"dead letter for ten seconds": {burying{dead: jetstream.StreamConfig{MaxAge: 10 * time.Second}, copiesAt: 1}, "three times", "inconclusive … deletes a dead letter in DEAD after only 10s"},
 		"refused dead letter":         {burying{copiesAt: 3, ignoresRefusal: true, clearsCounter: true}, "three times|failed the publish", "LOST: When the broker failed the publish to DEAD"},
 		"refused late dead letter":    {burying{copiesAt: 15, maxDeliver: 20, ignoresRefusal: true}, limit, "LOST: When the broker failed the publish to DEAD"},
 		"alert from a work queue":     {burying{dead: queue, copiesAt: 1, reader: alerts}, "three times", "pass"},

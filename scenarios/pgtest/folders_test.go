@@ -44,7 +44,7 @@ func TestSkippedMigrationAccusesNobody(t *testing.T) {
 	}{
 		"the key is in a subfolder": {folderOf("V1__a.sql", table, "2026/V2__b.sql", key), checker.Pass, false},
 		"the key is in Go":          {folderOf("1_a.sql", table, "2_b.go", ""), checker.Inconclusive, true},
-		"something else is in Go":   {folderOf("1_a.sql", table+";"+key, "2_b.go", ""), checker.Pass, true},
+		"something else is in Go":   {folderOf("1_a.sql", table+";"+key, "2_b.go", ""), checker.Inconclusive, true},
 		"there is no key":           {folderOf("1_a.sql", table, "embed.go", ""), checker.Violated, false},
 	} {
 		h := pgtest.FromFiles[*sql.DB](t, c.folder).Watch("orders", "SELECT count(*) FROM orders WHERE id = $1").Handler(func(db *sql.DB) scenarios.Handler {

@@ -46,7 +46,7 @@ func TestWhereFailedMessageEnds(t *testing.T) {
 		"archive after an hour": {consumer{failed: reject, arguments: deadLettersTo("dead"), more: archives}, nil, "three times", "pass"},
 		"dead letters for a second": {
 			consumer{failed: reject, arguments: deadLettersTo("dead"), more: declares("dead", amqp.Table{"x-message-ttl": 1000})}, nil, "three times",
-			"pass … deletes a dead letter in dead after only 1s",
+			"inconclusive … deletes a dead letter in dead after only 1s",
 		},
 		"dead letters for an hour": {
 			consumer{failed: reject, arguments: deadLettersTo("dead"), more: declares("dead", amqp.Table{"x-message-ttl": 3_600_000})}, nil, "three times",

@@ -42,8 +42,8 @@ func TestOptionsThatAreNotSetAreListed(t *testing.T) {
 		claimless bool
 		want      []string
 	}{
-		{Config{}, handler, false, []string{"RecoversPanics", "SharedHandler", "RedeliveryWindow", "RenewsClaims", "ResendsEvents"}},
-		{Config{SharedHandler: true}, handler, true, []string{"RecoversPanics", "RedeliveryWindow", "ResendsEvents"}},
+		{Config{}, handler, false, []string{"RedeliveryWindow", "RenewsClaims", "ResendsEvents"}},
+		{Config{}, handler, true, []string{"RedeliveryWindow", "ResendsEvents"}},
 		{Config{MayRepeat: true}, loop, false, []string{"RecoversPanics", "InOrder", "SkipsPoison", "SkipsUndecodable", "StopsCleanly"}},
 		{Config{}, relay, false, []string{"InOrder"}},
 	} {

@@ -119,7 +119,7 @@ func TestOutageOutlastsAttempts(t *testing.T) {
 		options []scenarios.Option
 		want    string
 	}{
-		"Undeclared":  {countsAttempts, nil, "pass … doubts: When the broker refused all publishes for 10s, event m2 was committed, but not published … Outlasts"},
+		"Undeclared":  {countsAttempts, nil, "inconclusive … doubts: When the broker refused all publishes for 10s, event m2 was committed, but not published … Outlasts"},
 		"Declared":    {countsAttempts, declared, "MISSING: When the broker refused all publishes for 3s"},
 		"DeadLetters": {keepsDeadLetters, declared, "pass … that the relay has put aside … a writer took 3s to commit; the broker refused all publishes for 3s"},
 	} {

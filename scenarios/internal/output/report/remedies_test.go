@@ -28,7 +28,7 @@ func TestRemedyIsOneThatTheTestLacks(t *testing.T) {
 		},
 		"demanded": {
 			append(onlyStepped, scenarios.Complete()),
-			"the test demands a complete pass, but Only, Without or Classes cut the work",
+			"the pass is not complete: Only, Without or Classes cut the work",
 			"what to do: Run the test without Only, Without and Classes.\n",
 		},
 	} {
@@ -52,8 +52,8 @@ func TestDeadlineIsTheOnlyCause(t *testing.T) {
 			return nil
 		}
 		r, err := scenarios.Explore(ctx, h, scenarios.Complete())
-		const want = "the test demands a complete pass, but the run ended at its deadline, so raise go test's -timeout"
-		if remedies := report.Remedies(&r, &config.Config{Complete: true}, ""); err != nil || r.Limit != want || remedies != "" {
+		const want = "the pass is not complete: the run ended at its deadline, so raise go test's -timeout"
+		if remedies := report.Remedies(&r, &config.Config{Complete: true}, ""); err != nil || r.Limit != want || !strings.HasPrefix(remedies, "last resort") {
 			t.Errorf("%v\n%s\n%s", err, r.Limit, remedies)
 		}
 	})

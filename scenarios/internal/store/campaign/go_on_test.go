@@ -124,8 +124,8 @@ func TestStoreWithoutClaimIsToldSo(t *testing.T) {
 func TestLockOfWholeWindowHasStepsAndFix(t *testing.T) {
 	h := scenarios.InMemory(func() scenarios.Store { return locking(mapTTL, mapTTL) })
 	options := []scenarios.Option{goesOn, scenarios.Only(scenarios.Stepped), scenarios.Plans(400)}
-	if r := testharness.Explore(t, h, options...); r.Verdict != checker.Pass || !r.Scope.LeaseFillsWindow {
-		t.Errorf("want a partial pass: %s", r.Explain())
+	if r := testharness.Explore(t, h, options...); r.Verdict != checker.Inconclusive || !r.Scope.LeaseFillsWindow {
+		t.Errorf("want a question: %s", r.Explain())
 	}
 	r := testharness.Explore(t, h, append(options, scenarios.Complete())...)
 	text := testharness.Unwrapped(r.Explain())

@@ -27,8 +27,8 @@ func TestLateOwnerNeedsADecision(t *testing.T) {
 	random := []scenarios.Option{scenarios.Seed(1), scenarios.Plans(500), scenarios.Only(scenarios.Stepped)}
 	r := testharness.Explore(t, completesByKey(), random...)
 	for _, part := range []string{" tries): ", "model.Fencer", "Contract.CompletesByKey"} {
-		if r.Verdict != checker.Pass || !strings.Contains(r.Shortfalls[0].What, part) {
-			t.Errorf("%s: %+v; want a partial pass and %q", r.Verdict, r.Shortfalls, part)
+		if r.Verdict != checker.Inconclusive || !strings.Contains(r.Shortfalls[0].What, part) {
+			t.Errorf("%s: %+v; want a question with %q", r.Verdict, r.Shortfalls, part)
 		}
 	}
 
@@ -74,7 +74,7 @@ func (f finalClaims) Begin(ctx context.Context, consumer, id string, now time.Ti
 // A part of a run, a replay and a violation have nothing to say about late owners.
 func TestLateOwnerKeepsOtherVerdicts(t *testing.T) {
 	h := completesByKey()
-	if r := testharness.Explore(t, h, scenarios.Only(scenarios.Chaos), scenarios.Plans(5)); r.Verdict != checker.Pass {
+	if r := testharness.Explore(t, h, scenarios.Only(scenarios.Chaos), scenarios.Plans(5), scenarios.AllowPartial()); r.Verdict != checker.Pass {
 		t.Errorf("only the chaos tier: %s %s", r.Verdict, r.Limit)
 	}
 	forgets := testharness.Broken(broken.DoneForgotten)

@@ -18,7 +18,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/fakeclock"
 )
 
-const lease, ttl = 30 * time.Second, 5 * time.Minute
+const lease, ttl = 30 * time.Second, time.Hour
 
 var errBusy = errors.New("busy")
 
