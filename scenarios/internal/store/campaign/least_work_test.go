@@ -21,7 +21,7 @@ func TestDemandOutlastsEveryTimeLimit(t *testing.T) {
 	for name, limit := range map[string]scenarios.Option{
 		"Budget": scenarios.Budget(time.Millisecond), "Plans": scenarios.Plans(1), "Duration": scenarios.Duration(time.Millisecond),
 	} {
-		r := testharness.Explore(t, slotsHarness(""), limit, scenarios.Complete())
+		r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, limit, scenarios.Complete())
 		if r.Verdict != checker.Pass || r.Completeness != checker.Complete {
 			t.Errorf("%s: %+v\n%s", name, r.Shortfalls, r.Explain())
 		}
@@ -34,12 +34,12 @@ func TestOptionThatCutsWorkMakesPassPartial(t *testing.T) {
 		"hand-written plans did not run": scenarios.Without(scenarios.Handwritten), "no forced race": scenarios.Without(scenarios.Concurrent),
 		"no fault of the class window": scenarios.Classes(scenarios.ClassBroker), "of 60 distinct random plans": scenarios.Plans(200),
 	} {
-		r := testharness.Explore(t, slotsHarness(""), cut, scenarios.Seed(1))
+		r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, cut, scenarios.Seed(1))
 		if r.Verdict != checker.Pass || r.Completeness != checker.Partial || !strings.Contains(fmt.Sprint(r.Shortfalls), want) {
 			t.Errorf("want %q: %+v\n%s", want, r.Shortfalls, r.Explain())
 		}
 	}
-	r := testharness.Explore(t, slotsHarness(""), scenarios.Only(scenarios.Stepped), scenarios.Complete())
+	r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, scenarios.Only(scenarios.Stepped), scenarios.Complete())
 	if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "EFFECTONCE_COMPLETE=0") {
 		t.Error(r.Explain())
 	}

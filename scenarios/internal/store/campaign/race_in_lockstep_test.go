@@ -91,6 +91,9 @@ func (s *slots) Prune(_ context.Context, before time.Time) (n int, _ error) {
 	return n, nil
 }
 
+// acceptsBareRefusal answers the question about a Begin that only returns false.
+var acceptsBareRefusal = scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
+
 func slotsHarness(unguarded string) scenarios.Harness {
 	return scenarios.Harness{
 		Name: "slots", Contract: model.Contract{NoRecord: true, CompletesByKey: "a write ends long before its lease"},
@@ -140,7 +143,7 @@ func TestPlanInLockstepReplays(t *testing.T) {
 	if r := testharness.Explore(t, slotsHarness("first claim"), scenarios.Budget(time.Minute)); r.Verdict != checker.Violated || r.Reasons[0].Invariant != model.ExclusiveClaim {
 		t.Error(r.Explain())
 	}
-	if r := testharness.Explore(t, slotsHarness(""), scenarios.Plans(3), scenarios.Complete()); r.Verdict != checker.Pass || r.Completeness != checker.Partial {
+	if r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, scenarios.Plans(3), scenarios.Complete()); r.Verdict != checker.Pass || r.Completeness != checker.Partial {
 		t.Errorf("the replay of a correct store is %s: %s", r.Completeness, r.Explain())
 	}
 }
@@ -148,7 +151,7 @@ func TestPlanInLockstepReplays(t *testing.T) {
 func TestOneCoreMakesPassPartial(t *testing.T) {
 	testlevel.CI(t, "it runs a whole test of a store")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	r := testharness.Explore(t, slotsHarness(""), scenarios.Complete(), scenarios.Plans(100))
+	r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, scenarios.Complete(), scenarios.Plans(100))
 	if r.Verdict != checker.Inconclusive || len(r.Shortfalls) != 1 || !strings.Contains(r.Limit, "needs two cores") {
 		t.Errorf("%+v: %s", r.Shortfalls, r.Explain())
 	}
