@@ -78,11 +78,11 @@ func TestEachCommandOfPipelineFailsAlone(t *testing.T) {
 		return redistest.Database(t).Store(func(rdb *redis.Client) scenarios.Store {
 			s := scenarios.ByKey{Lease: realLease, TTL: realTTL}
 			s.Begin = func(ctx context.Context, c scenarios.Call) (bool, error) {
-				return rdb.SetNX(ctx, c.Key(), "running", realLease).Result()
+				return rdb.SetNX(ctx, "state:"+c.Key(), "running", realLease).Result()
 			}
 			s.Complete = func(ctx context.Context, c scenarios.Call) error {
 				pipeline := rdb.Pipeline()
-				pipeline.Set(ctx, c.Key(), "done", realTTL)
+				pipeline.Set(ctx, "state:"+c.Key(), "done", realTTL)
 				last := pipeline.Del(ctx, "attempts:"+c.Key())
 				if _, err := pipeline.Exec(ctx); readsEachReply {
 					return err

@@ -33,7 +33,8 @@ func TestTokenWithTimeKeepsTimesOfProduction(t *testing.T) {
 				},
 			}
 		})
-		r, err := scenarios.Explore(t.Context(), h, scenarios.Only(scenarios.Handwritten), func(c *config.Config) { c.StopsAtFirst = true })
+		bareRefusal := scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
+		r, err := scenarios.Explore(t.Context(), h, bareRefusal, scenarios.Only(scenarios.Handwritten), func(c *config.Config) { c.StopsAtFirst = true })
 		if err != nil || r.Verdict != want {
 			t.Errorf("a lease of %v: want %s, got %v:\n%s", realLease, want, err, r.Explain())
 		}
