@@ -18,12 +18,16 @@ func underLock(rdb *redis.Client, lock func(ctx context.Context, name string) (u
 			return err
 		}
 		defer unlock()
-		if done, err := rdb.Exists(ctx, "done:"+m.ID).Result(); err != nil || done > 0 {
-			return err
-		}
-		if err := m.Apply(ctx); err != nil {
-			return err
-		}
-		return rdb.Set(context.WithoutCancel(ctx), "done:"+m.ID, "", 24*time.Hour).Err()
+		return workOnce(ctx, rdb, m)
 	}
+}
+
+func workOnce(ctx context.Context, rdb *redis.Client, m scenarios.Message) error {
+	if done, err := rdb.Exists(ctx, "done:"+m.ID).Result(); err != nil || done > 0 {
+		return err
+	}
+	if err := m.Apply(ctx); err != nil {
+		return err
+	}
+	return rdb.Set(context.WithoutCancel(ctx), "done:"+m.ID, "", 24*time.Hour).Err()
 }

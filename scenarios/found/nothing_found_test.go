@@ -49,10 +49,14 @@ func TestRueidislockPasses(t *testing.T) {
 			ClientOption: rueidis.ClientOption{InitAddress: []string{o.Addr}, Password: o.Password}, KeyMajority: 1, KeyValidity: scenarios.Lease,
 			TryNextAfter: scenarios.Lease, // the default is 20ms, which a busy machine misses
 		}))
-		return underLock(rdb, func(ctx context.Context, name string) (func(), error) {
-			_, unlock, err := locks.TryWithContext(ctx, name)
-			return unlock, err
-		})
+		return func(ctx context.Context, m scenarios.Message) error {
+			locked, unlock, err := locks.TryWithContext(ctx, "lock:"+m.ID)
+			if err != nil {
+				return err
+			}
+			defer unlock()
+			return workOnce(locked, rdb, m) // the library ends this context if it gives the lock up
+		}
 	}), scenarios.Budget(few))
 }
 
