@@ -173,7 +173,7 @@ func TestPassSaysThatEffectByKeyWasIgnored(t *testing.T) {
 			return mark(ctx, c)
 		}
 		return s
-	}, acceptsBareRefusal)
+	}, acceptsBareRefusal, scenarios.Accept(scenarios.LateWorker, "the store has no tokens"))
 	wantTexts(t, report.Summary(&r), ": pass", "ignored: the effect")
 }
 
