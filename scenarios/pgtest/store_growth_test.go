@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
@@ -26,7 +27,8 @@ func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
 		"a cleaner with a low rate":    {cleansIdle: true, gap: "limits its own rate"},
 	} {
 		var lines []string
-		r := testharness.WantNoViolation(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
+		bareRefusal := scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
+		r := testharness.Explore(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
 			s, started := leases(pool, func(error) bool { return false }), time.Now()
 			begin, finish := s.Begin, s.Complete
 			s.Begin = func(ctx context.Context, call scenarios.Call) (int64, bool, error) {
@@ -51,8 +53,9 @@ func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
 				return int(tag.RowsAffected()), err
 			}
 			return s
-		}), scenarios.Only(scenarios.Chaos), scenarios.Classes("none"), scenarios.Plans(1), scenarios.Progress(func(line string) { lines = append(lines, line) }))
-		if r.Scope.Grows != c.grows || !strings.Contains(strings.Join(r.Gaps, "\n"), c.gap) {
+		}), bareRefusal, scenarios.Only(scenarios.Chaos), scenarios.Classes("none"), scenarios.Plans(1),
+			scenarios.Progress(func(line string) { lines = append(lines, line) }))
+		if len(r.Reasons) > 0 || r.Scope.Grows != c.grows || !strings.Contains(strings.Join(r.Gaps, "\n"), c.gap) {
 			t.Errorf("%s: grows %q, gaps %q", name, r.Scope.Grows, r.Gaps)
 		}
 		if saidFirst := len(lines) > 0 && strings.Contains(lines[0], "grows for ever"); saidFirst != (c.grows != "") {

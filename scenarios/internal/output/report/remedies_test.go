@@ -29,7 +29,7 @@ func TestRemedyIsOneThatTheTestLacks(t *testing.T) {
 		"demanded": {
 			append(onlyStepped, scenarios.Complete()),
 			"the pass is not complete: Only, Without or Classes cut the work",
-			"what to do: Run the test without Only, Without and Classes.\n",
+			"what to do: Run the test without Only, Without and Classes.\nlast resort: scenarios.AllowPartial() lets the test pass as partial.\n",
 		},
 	} {
 		r := testharness.Explore(t, testharness.Memory(), c.options...)
