@@ -24,8 +24,8 @@ func startAlone(ctx context.Context, o Options) (*server.Server, error) {
 // Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
 func Share() *server.Shared { return server.Share(Open) }
 
-// Pool returns the servers of package redistest. A private one keeps its data when it is killed.
+// Pool returns the servers of package redistest.
 func Pool() *server.Pool {
-	settings := []string{"appendonly=yes", "appendfsync=no", "databases=256"}
+	settings := []string{"databases=256"}
 	return server.NewPool(server.Opener{Name: server.NameRedis, Connect: connect, Start: startAlone, Settings: settings}.Open)
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,7 +18,8 @@ import (
 
 const redisRemedy = "install the Debian package redis-server (macOS: brew install redis), or set " + server.EnvRedisURL
 
-// start starts a Redis that keeps no data on disk, unless the settings say otherwise. An empty password means a random one.
+// start starts a Redis with an append-only file, unless the settings say otherwise. With appendfsync=no, Redis writes to the kernel
+// before it answers, so a kill loses nothing. An empty password means a random one.
 func start(ctx context.Context, o server.Options, password string) (*server.Server, error) {
 	settings, err := server.ParseSettings(server.NameRedis, o.Settings)
 	if err != nil {
@@ -44,7 +44,7 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 	p.Argv = func(port int) []string {
 		argv := []string{
 			bin, secret, "--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--dir", p.Dir,
-			"--save", "", "--appendonly", "no", "--daemonize", "no",
+			"--save", "", "--appendonly", "yes", "--appendfsync", "no", "--daemonize", "no",
 		}
 		for _, s := range settings { // they come last, because Redis uses the last value of a setting
 			argv = append(argv, "--"+s.Name, s.Value)
@@ -75,7 +75,14 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 
 // keepsData reports whether a Redis with these settings writes any data to disk.
 func keepsData(settings []server.Setting) bool {
-	return slices.ContainsFunc(settings, func(s server.Setting) bool {
-		return strings.EqualFold(s.Name, "appendonly") && strings.EqualFold(s.Value, "yes") || strings.EqualFold(s.Name, "save") && s.Value != ""
-	})
+	appends, saves := true, false
+	for _, s := range settings {
+		switch strings.ToLower(s.Name) {
+		case "appendonly":
+			appends = strings.EqualFold(s.Value, "yes")
+		case "save":
+			saves = s.Value != ""
+		}
+	}
+	return appends || saves
 }

@@ -46,7 +46,8 @@ func (c *Config) isSizedByUser() bool {
 
 // limitsWork reports whether the user has asked for less than a whole test.
 func (c *Config) limitsWork() bool {
-	return c.isSizedByUser() || c.CutsWork() || c.NoRandomPlans || c.Plan != ""
+	choosesPlans := c.NoRandomPlans || c.Plan != ""
+	return c.isSizedByUser() || c.CutsWork() || choosesPlans
 }
 
 // DemandComplete either demands a complete pass, or allows a partial one.

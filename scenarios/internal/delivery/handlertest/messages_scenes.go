@@ -298,7 +298,8 @@ func (s messageWorkload) throughOneHandler() []playscenes.Scene {
 		newScene("one handler had two messages, and the first effect failed", stalls+"; w2 deliver k2 process=shared; "+firstFails),
 	}
 	holdsLocks := slices.ContainsFunc(s.clean.requests, func(r request) bool { return r.leavesLocks })
-	leaseEndsQuickly := s.leaseIsShort() || (s.ages() && s.agesUnderWorker() && !holdsLocks)
+	canAgeClaim := s.ages() && s.agesUnderWorker() && !holdsLocks
+	leaseEndsQuickly := s.leaseIsShort() || canAgeClaim
 	if s.Claimless || !leaseEndsQuickly {
 		return scenes
 	}

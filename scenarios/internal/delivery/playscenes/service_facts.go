@@ -27,7 +27,10 @@ func (s *Series) tryServiceFacts(ctx context.Context, failed *Outcome, r *checke
 	if !s.Config.RecoversPanics && failed.Log.Has(model.SurvivesPanics) && passesUnder(EndsAtPanic) {
 		note.Add(r, note.PanicEnds, "This needs a process that survives a panic.")
 	}
-	if !s.Config.OneInstance && failed.runsAlone > 0 && hasOnlyRivals(failed) && passesUnder(InOneProcess) {
+	if s.Config.OneInstance || failed.runsAlone == 0 {
+		return
+	}
+	if hasOnlyRivals(failed) && passesUnder(InOneProcess) {
 		note.Add(r, note.OneProcess, "This needs two instances of your service: in one process, these steps pass.")
 	}
 }
@@ -37,8 +40,12 @@ func (s *Series) tryServiceFacts(ctx context.Context, failed *Outcome, r *checke
 func hasOnlyRivals(failed *Outcome) bool {
 	p := failed.Scene.Plan
 	needsLuck := slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Lockstep })
+	if needsLuck || p.SharesProcess() {
+		return false
+	}
+	hasOddKey := failed.Log.Has(model.ReusedKey) || failed.Log.Has(model.UnusualKey)
 	faults := withoutRace(checker.CausesIn(failed.Log))
-	return len(faults) == 0 && !needsLuck && !p.SharesProcess() && !failed.Log.Has(model.ReusedKey) && !failed.Log.Has(model.UnusualKey)
+	return len(faults) == 0 && !hasOddKey
 }
 
 // offerServiceFacts adds the line of each fact that rules a finding out.

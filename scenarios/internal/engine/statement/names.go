@@ -16,8 +16,11 @@ func CollidingKeys(requests []string, placeholder string) (keys []string) {
 		for _, long := range names {
 			rest, hasPrefix := strings.CutPrefix(long, prefix)
 			built, hasSuffix := strings.CutSuffix(rest, suffix)
+			if !hasPrefix || !hasSuffix {
+				continue
+			}
 			isOtherKey := built != placeholder && strings.Contains(built, placeholder)
-			if hasPrefix && hasSuffix && isOtherKey && !slices.Contains(keys, built) {
+			if isOtherKey && !slices.Contains(keys, built) {
 				keys = append(keys, built)
 			}
 		}

@@ -122,7 +122,7 @@ func TestRedisWithoutPersistenceForgetsAtStop(t *testing.T) {
 
 // redisWithoutPersistence is the harness of a Redis server of this test's own. Its effects are outside the server.
 func redisWithoutPersistence(t *testing.T) scenarios.Harness {
-	s := testservers.StartPrivate(t, backend.RealRedis)
+	s := testservers.StartPrivate(t, backend.RealRedis, "appendonly=no")
 	h := testservers.RedisAt(s.Addr, s.DSN)
 	h.Name, h.Server = "redis without persistence", scenarios.Server{Kill: s.Kill, Restart: s.Restart, Stop: s.Stop}
 	h.Effects, h.Control = nil, nil

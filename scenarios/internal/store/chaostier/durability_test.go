@@ -82,7 +82,7 @@ func TestDurabilityAfterKill(t *testing.T) {
 	}{
 		{"postgres, synchronous_commit=on, fsync=off", shared(servers.NeedPostgres), survives},
 		{"postgres, synchronous_commit=off", private(backend.Postgres, "synchronous_commit=off", "wal_writer_delay=10s"), loses},
-		{"redis, no persistence", private(backend.RealRedis), loses},
+		{"redis, no persistence", private(backend.RealRedis, "appendonly=no"), loses},
 		{"redis, appendfsync=no", shared(servers.NeedRedis), survives},
 		{"redis, appendfsync=everysec", private(backend.RealRedis, "appendonly=yes", "appendfsync=everysec"), mayLose},
 		{"redis, appendfsync=always", private(backend.RealRedis, "appendonly=yes", "appendfsync=always"), survives},
