@@ -78,7 +78,9 @@ func redisHarness(s *backend.Server) scenarios.Harness {
 		h.Name = "miniredis" // a gate that requires redis must not accept it
 	}
 	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {
-		return redis.Open(ctx, s.DSN(), redis.Options{Namespace: env.Namespace, Addr: env.Addr})
+		// An existing server may lack an append-only file, and no plan crashes it.
+		isExisting := s.Kind == backend.KindDSN
+		return redis.Open(ctx, s.DSN(), redis.Options{Namespace: env.Namespace, Addr: env.Addr, AllowLossOnCrash: isExisting})
 	}
 	h.Prepare = func(ctx context.Context, namespace string) error { return redis.Prepare(ctx, s.DSN(), namespace) }
 	h.Drop = func(ctx context.Context, namespace string) error { return redis.Drop(ctx, s.DSN(), namespace) }

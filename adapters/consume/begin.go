@@ -37,7 +37,7 @@ func (u *unknownBegin) Unwrap() error { return u.err }
 //
 // The returned loop works for this message only, and only once, because two deliveries with one claim would both run
 // the handler. If its reply is lost too, pass the new error to Again. You decide whether and how often to retry; the
-// loop never retries by itself.
+// loop never repeats a Begin by itself.
 func Again(err error) (again *Loop, ok bool) {
 	u, ok := err.(*unknownBegin) // not errors.As: a wrapped error may come from another loop that the handler used
 	if !ok {
@@ -65,7 +65,7 @@ func (l *Loop) begin(ctx context.Context, messageID string, called time.Time) (r
 		nonce = rand.Text() // a nonce identifies one delivery, so two deliveries never share a claim
 	}
 
-	now, lease := l.now(), l.options.Lease
+	now, lease := l.clock.now(), l.options.Lease
 	if nonce != "" {
 		record, claimed, err = l.rebeginner.BeginAs(ctx, l.consumer, messageID, nonce, now, lease)
 	} else {

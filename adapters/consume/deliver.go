@@ -130,6 +130,7 @@ func (l *Loop) deliver(ctx context.Context, messageID string, w work) (model.Rec
 		result, err := invalid("the message id is empty")
 		return model.Record{}, result, err
 	}
+	l.clock.sync(ctx)
 	called := time.Now()
 	var report claimtrace.OriginReport
 	beginCtx := ctx
@@ -149,7 +150,7 @@ func (l *Loop) deliver(ctx context.Context, messageID string, w work) (model.Rec
 		result, err := notClaimed(record)
 		return record, result, err
 	}
-	claim := Claim{Consumer: l.consumer, MessageID: messageID, Record: record, now: l.now}
+	claim := Claim{Consumer: l.consumer, MessageID: messageID, Record: record, now: l.clock.now}
 	if l.attemptsSpent(record.Attempts, report.Origin()) {
 		why := fmt.Errorf("claimed %d times and never finished", record.Attempts-1)
 		result, err := l.bury(ctx, claim, reason(why), fmt.Errorf("consume: begin: %w", why))
@@ -194,29 +195,6 @@ func (l *Loop) handle(ctx context.Context, claim Claim, until time.Time, handler
 	return heartbeatEnd{}, handler(ctx, claim)
 }
 
-// finish marks the message as DONE. It asks the store even if the heartbeat reported the claim as lost: the handler's
-// own commit may have fenced the heartbeat, and after the end of a lease there may have been no takeover. The exception
-// is a store without fencing: it would complete the message for a stale owner.
-func (l *Loop) finish(ctx context.Context, claim Claim, end heartbeatEnd, w work) (model.Result, error) {
-	if w.finish == nil {
-		return model.ResultApplied, nil
-	}
-	err := end.fenced
-	if err == nil || !w.unfenced {
-		ctx, cancel := l.finishContext(ctx)
-		defer cancel()
-		err = w.finish(ctx, claim, l.now())
-	}
-	if err == nil {
-		return model.ResultApplied, nil
-	}
-	err = claimError("complete", err)
-	if w.external {
-		err = fmt.Errorf("%w: %w", ErrUnrecorded, err)
-	}
-	return model.ResultInFlight, err
-}
-
 // failed handles an error of the handler. It buries or releases the message as the options say, and otherwise leaves
 // the lease alone. If the claim is lost, it writes nothing.
 func (l *Loop) failed(ctx context.Context, claim Claim, end heartbeatEnd, failure error) (model.Result, error) {
@@ -241,7 +219,7 @@ func (l *Loop) release(ctx context.Context, claim Claim, failure error) error {
 	in := max(l.options.RetryIn(claim.Record.Attempts), 0)
 	ctx, cancel := l.finishContext(ctx)
 	defer cancel()
-	now := l.now()
+	now := l.clock.now()
 	if err := l.releaser.Release(ctx, claim.Consumer, claim.MessageID, claim.Record, now, now.Add(in), reason(failure)); err != nil {
 		return claimError("release", err)
 	}
@@ -251,7 +229,7 @@ func (l *Loop) release(ctx context.Context, claim Claim, failure error) error {
 func (l *Loop) bury(ctx context.Context, claim Claim, reason string, why error) (model.Result, error) {
 	ctx, cancel := l.finishContext(ctx)
 	defer cancel()
-	if err := l.burier.Bury(ctx, claim.Consumer, claim.MessageID, claim.Record, l.now(), reason); err != nil {
+	if err := l.burier.Bury(ctx, claim.Consumer, claim.MessageID, claim.Record, l.clock.now(), reason); err != nil {
 		return model.ResultInFlight, errors.Join(why, claimError("bury", err))
 	}
 	return model.ResultBuried, fmt.Errorf("%w: %w", ErrBuried, why)

@@ -216,7 +216,7 @@ func TestFailedCompletionIsNotAcknowledged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, clock, calls := newFakeStore(), newClock(), 0
 			s.disturb = at("complete-claim", 1, c.refuse, c.lose)
-			l := newLoop(t, s, consume.Options{Now: clock.Now})
+			l := newLoop(t, s, consume.Options{Now: clock.Now, NoCompletionRetry: true})
 			result, err := l.Deliver(t.Context(), "m", counted(&calls, nil))
 			want(t, result, err, model.ResultInFlight, errLink, consume.ErrUnrecorded)
 			wantNot(t, err, consume.ErrClaimLost)
@@ -379,7 +379,7 @@ func TestDuplicatesGetTheResult(t *testing.T) {
 	t.Run("an error has no result", func(t *testing.T) {
 		s := newFakeStore()
 		s.disturb = at("complete-result", 1, nil, errLink)
-		got, result, err := newLoop(t, s, consume.Options{}).DeliverResult(t.Context(), "m", func(context.Context, consume.Claim) ([]byte, error) {
+		got, result, err := newLoop(t, s, consume.Options{NoCompletionRetry: true}).DeliverResult(t.Context(), "m", func(context.Context, consume.Claim) ([]byte, error) {
 			return []byte("r"), nil
 		})
 		want(t, result, err, model.ResultInFlight, errLink, consume.ErrUnrecorded)
@@ -401,10 +401,7 @@ func TestEffectIsCommittedWithDone(t *testing.T) {
 			s.disturb = at("commit-effect", 1, c.refuse, c.lose)
 			l := newLoop(t, s, consume.Options{Now: clock.Now})
 			_, err := l.DeliverEffect(t.Context(), "m", handler)
-			if failed := c.refuse != nil || c.lose != nil; failed != (err != nil) {
-				t.Error(err)
-			}
-			wantNot(t, err, consume.ErrUnrecorded)
+			must(t, err)
 			clock.advance(lease)
 			if _, err := l.DeliverEffect(t.Context(), "m", handler); err != nil || len(s.ledger) != 1 {
 				t.Errorf("%v, %d effects, want 1", err, len(s.ledger))

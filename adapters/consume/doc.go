@@ -55,25 +55,19 @@
 //   - The dedup window starts when the handler has finished, not when the message was claimed.
 //   - A shutdown does not interrupt the completion. If ctx ends after the handler succeeded, the loop still has
 //     [Options].FinishWithin to write DONE. Otherwise the effect would happen again.
-//   - The loop never retries a call to the store, and never runs the handler twice. If the store's reply is lost,
-//     Deliver returns an error and the next delivery finds out what happened. With [Again] the same delivery can ask at
-//     once, instead of waiting for the end of a lease that may be its own.
+//   - A heartbeat keeps the claim of a slow handler, and a failed completion is retried within FinishWithin.
+//   - Leases run by the clock of the store's server, so a worker with a wrong clock takes over no live claim.
+//   - The loop never runs the handler twice in one delivery. If the reply to Begin is lost, Deliver returns an error and
+//     the next delivery finds out what happened. With [Again] the same delivery can ask at once, instead of waiting for
+//     the end of a lease that may be its own.
 //
-// # What the loop cannot guarantee
+// # Exactly one effect
 //
-// Deliver runs the handler and then writes DONE, in two steps. After a crash between them the handler runs again. So an
-// external effect, such as a charge or a mail, happens at least once. [ErrUnrecorded] tells you when that may happen.
-// To prevent the duplicate, pass [Claim.EffectKey] as the idempotency key, or put a unique key on your business table.
+// Deliver runs the handler and then writes DONE, in two steps. So an external effect, such as a charge or a mail, happens
+// at least once, and [ErrUnrecorded] tells you when it may happen again. Pass [Claim.EffectKey] as the idempotency key, or
+// commit effect and DONE in one transaction ([Loop.DeliverEffect], [Loop.DeliverCommitted]).
 //
-// If a handler works longer than its lease and has no heartbeat, another delivery starts beside it. The store refuses
-// the completion of the stale owner, but it cannot undo its effect.
-//
-// For exactly one effect you need all three:
-//
-//   - a stable message ID, set by the producer;
-//   - effect and DONE in one transaction ([Loop.DeliverEffect], [Loop.DeliverCommitted]);
-//   - a dedup window that is longer than the broker's longest redelivery. You control it: call the store's Prune with
-//     the current time minus the window.
+// adapters/README.md lists what no store can prevent.
 //
 // Call Deliver when you start to work on a message, not when you prefetch it, because the lease starts with the call.
 //
@@ -82,8 +76,8 @@
 // New checks once which optional interfaces the store implements. [Loop.Capabilities] lists them. Check that list if
 // you wrap a store, because a wrapper can hide its methods.
 //
-//   - Fencer: the completion of a stale owner is refused ([ErrClaimLost]). Without it the loop cannot recognise a stale
-//     owner, and Deliver returns ResultApplied.
+//   - Fencer: the completion of a stale owner is refused ([ErrClaimLost]), and a failed completion is retried. Without it the
+//     loop cannot recognise a stale owner, and Deliver returns ResultApplied.
 //   - Rebeginner: after a lost reply to Begin, [Again] can continue at once.
 //   - EffectCommitter: effect and DONE in one transaction ([Loop.DeliverEffect]).
 //   - ResultKeeper: duplicates get the result of the first run ([Loop.DeliverResult]).
@@ -91,4 +85,5 @@
 //   - Releaser: a failed message can be retried before its lease ends (Options.RetryIn). The handler must mark the
 //     error with [Unapplied].
 //   - DeadLetterer: a poison message becomes a dead letter (Options.BuryAfter).
+//   - [ServerClock]: all workers use the time of the server (Options.Now).
 package consume

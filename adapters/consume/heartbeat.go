@@ -105,7 +105,8 @@ func (b *heartbeat) extend(called time.Time, timeout time.Duration) error {
 	lease, c := b.loop.options.Lease, &b.claim
 	ctx, cancel := context.WithTimeout(b.ctx, timeout)
 	defer cancel()
-	if _, err := b.loop.extender.Extend(ctx, c.Consumer, c.MessageID, c.Record, b.loop.now(), lease); err != nil {
+	b.loop.clock.sync(ctx)
+	if _, err := b.loop.extender.Extend(ctx, c.Consumer, c.MessageID, c.Record, b.loop.clock.now(), lease); err != nil {
 		return err
 	}
 	b.mu.Lock()

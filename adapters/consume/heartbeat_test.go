@@ -391,13 +391,15 @@ func TestAgainKeepsTheFirstLease(t *testing.T) {
 	})
 }
 
-func TestHeartbeatIsOffByDefault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newFakeStore()
-		result, err := newLoop(t, s, consume.Options{}).Deliver(t.Context(), "m", working(2*lease))
-		want(t, result, err, model.ResultApplied)
-		if s.count("extend") != 0 {
-			t.Errorf("calls %v", s.called())
-		}
-	})
+func TestHeartbeatIsOnByDefault(t *testing.T) {
+	for isOff, extensions := range map[bool]int{false: 6, true: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newFakeStore()
+			result, err := newLoop(t, s, consume.Options{NoHeartbeat: isOff}).Deliver(t.Context(), "m", working(2*lease+time.Second))
+			want(t, result, err, model.ResultApplied)
+			if s.count("extend") != extensions {
+				t.Errorf("NoHeartbeat %v: calls %v", isOff, s.called())
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 // Capabilities says which optional interfaces the store implements.
 type Capabilities struct {
-	Rebeginner, Fencer, EffectCommitter, ResultKeeper, Extender, Releaser, DeadLetterer bool
+	Rebeginner, Fencer, EffectCommitter, ResultKeeper, Extender, Releaser, DeadLetterer, ServerClock bool
 }
 
 // String returns the names of the implemented interfaces, or "none".
@@ -23,7 +24,7 @@ func (c Capabilities) String() string {
 	}{
 		{c.Rebeginner, "Rebeginner"}, {c.Fencer, "Fencer"}, {c.EffectCommitter, "EffectCommitter"},
 		{c.ResultKeeper, "ResultKeeper"}, {c.Extender, "Extender"}, {c.Releaser, "Releaser"},
-		{c.DeadLetterer, "DeadLetterer"},
+		{c.DeadLetterer, "DeadLetterer"}, {c.ServerClock, "ServerClock"},
 	} {
 		if one.has {
 			names = append(names, one.name)
@@ -41,6 +42,7 @@ type Loop struct {
 	store    model.Store
 	consumer string
 	options  Options
+	clock    *clock
 	again    *unknownBegin // set in a loop that Again returned
 
 	// The store's optional interfaces; nil if not implemented.
@@ -55,6 +57,8 @@ type Loop struct {
 
 // New returns the loop of one consumer. consumer is part of every key in the store, so keep its name the same across
 // restarts and releases. If the store lacks an interface that an option needs, the error is [errors.ErrUnsupported].
+//
+// New reads the time of a [ServerClock], for at most 2 s. If the server is down, the deliveries try again.
 func New(store model.Store, consumer string, options Options) (*Loop, error) {
 	switch {
 	case store == nil:
@@ -73,11 +77,18 @@ func New(store model.Store, consumer string, options Options) (*Loop, error) {
 	if err := l.applyDefaults(); err != nil {
 		return nil, fmt.Errorf("consume: new: %w", err)
 	}
+	l.clock = &clock{wall: options.Now}
+	if options.Now == nil {
+		l.clock.wall = time.Now
+		l.clock.server, _ = store.(ServerClock)
+	}
+	l.clock.sync(context.Background())
 	return l, nil
 }
 
 // Capabilities returns what New found.
 func (l *Loop) Capabilities() Capabilities {
+	_, tellsTime := l.store.(ServerClock)
 	return Capabilities{
 		Rebeginner:      l.rebeginner != nil,
 		Fencer:          l.fencer != nil,
@@ -86,12 +97,6 @@ func (l *Loop) Capabilities() Capabilities {
 		Extender:        l.extender != nil,
 		Releaser:        l.releaser != nil,
 		DeadLetterer:    l.burier != nil,
+		ServerClock:     tellsTime,
 	}
-}
-
-func (l *Loop) now() time.Time {
-	if l.options.Now == nil {
-		return time.Now()
-	}
-	return l.options.Now()
 }

@@ -13,23 +13,31 @@ const (
 	DefaultHold   = 20 // in leases, for HoldAtMost
 )
 
-// Options of a Loop. The zero value is ready to use: a lease of 30 s, the machine's clock, and all optional features
-// off. New returns an error if the store does not support an option.
+// Options of a Loop. The zero value is ready to use: a lease of 30 s with a heartbeat, retries of a failed completion, and
+// the server's time, as far as the store supports them. New returns an error if the store does not support an option that you set.
 type Options struct {
 	// Lease is how long a delivery holds a message, like the visibility timeout of SQS. It must be longer than the
 	// handler takes, unless there is a heartbeat. After a crash the message waits for the rest of the lease. Default:
 	// DefaultLease.
 	Lease time.Duration
-	// Now is the clock for the times that the loop passes to the store. Default: time.Now. The heartbeat and
-	// FinishWithin do not use it; they always run in real time.
+	// Now is the clock for the times that the loop passes to the store. The heartbeat and FinishWithin do not use it;
+	// they always run in real time.
+	//
+	// Default: time.Now, plus the offset of the store's server if the store is a [ServerClock]. The loop reads that offset in New,
+	// in the background once a minute, and before the next lease if the machine's clock has stepped. Pass time.Now to use the
+	// machine's clock as it is.
 	Now func() time.Time
-	// FinishWithin is the timeout of each call that completes, releases or buries a message. These calls continue after
+	// FinishWithin is the time in which the loop completes, releases or buries a message. It continues with that after
 	// the caller's context has ended, for example during a shutdown. Default: DefaultFinish.
+	//
+	// Within this time the loop retries a failed completion with a back-off, so that a restart of the server repeats no effect. The
+	// store must be a Fencer. The retries end if the claim is lost, or if the store's client is closed.
 	FinishWithin time.Duration
+	// NoCompletionRetry lets the loop try each completion only once.
+	NoCompletionRetry bool
 
-	// Heartbeat is how often the loop extends the lease while the handler runs. Zero turns the heartbeat off. A third
-	// of the lease is usual. The maximum is half the lease, so that there is time for another try after a failed one.
-	// The store must be an Extender.
+	// Heartbeat is how often the loop extends the lease while the handler runs. The maximum is half the lease, so that
+	// there is time for another try after a failed one. The store must be an Extender. Default for such a store: a third of the lease.
 	//
 	// If the claim is lost, or no extension succeeded for a whole lease, the handler's context is cancelled with
 	// [ErrClaimLost] as its cause.
@@ -40,6 +48,8 @@ type Options struct {
 	//
 	// The heartbeat pauses during CommitTx of the Postgres store; see [Loop.DeliverCommitted].
 	Heartbeat time.Duration
+	// NoHeartbeat lets the lease end under a slow handler, although the store could extend it.
+	NoHeartbeat bool
 	// HoldAtMost is the longest time that a heartbeat extends one claim. After it the last lease runs out, so that a
 	// handler that hangs does not hold its message forever. Minimum: one lease. Default: DefaultHold leases.
 	HoldAtMost time.Duration
@@ -69,6 +79,9 @@ func (l *Loop) applyDefaults() error {
 	if o.FinishWithin <= 0 {
 		o.FinishWithin = DefaultFinish
 	}
+	if o.Heartbeat == 0 && l.extender != nil && !o.NoHeartbeat {
+		o.Heartbeat = o.Lease / 3
+	}
 	switch {
 	case o.RetryIn != nil && l.releaser == nil:
 		return fmt.Errorf("RetryIn: the store is not a Releaser: %w", errors.ErrUnsupported)
@@ -83,6 +96,8 @@ func (l *Loop) applyDefaults() error {
 			return fmt.Errorf("HoldAtMost %v without a Heartbeat", o.HoldAtMost)
 		}
 		return nil
+	case o.NoHeartbeat:
+		return fmt.Errorf("NoHeartbeat contradicts the Heartbeat of %v", o.Heartbeat)
 	case l.extender == nil:
 		return fmt.Errorf("Heartbeat: the store is not an Extender: %w", errors.ErrUnsupported)
 	case o.Heartbeat > o.Lease/2:

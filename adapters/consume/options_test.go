@@ -32,7 +32,8 @@ func TestNewRejectsInvalidOptions(t *testing.T) {
 		{newFakeStore(), "c", consume.Options{Heartbeat: -1}, "Heartbeat", nil},
 		{newFakeStore(), "c", consume.Options{Heartbeat: 15*time.Second + 1}, "Heartbeat", nil},
 		{newFakeStore(), "c", consume.Options{Heartbeat: time.Second, HoldAtMost: lease - 1}, "HoldAtMost", nil},
-		{newFakeStore(), "c", consume.Options{HoldAtMost: lease}, "HoldAtMost", nil},
+		{bare, "c", consume.Options{HoldAtMost: lease}, "HoldAtMost", nil},
+		{newFakeStore(), "c", consume.Options{Heartbeat: time.Second, NoHeartbeat: true}, "NoHeartbeat", nil},
 	} {
 		l, err := consume.New(c.store, c.consumer, c.o)
 		if l != nil || err == nil || !strings.HasPrefix(err.Error(), "consume: new: ") || !strings.Contains(err.Error(), c.names) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -26,6 +27,12 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	if job := os.Getenv(workerVariable); job != "" {
+		if err := runWorker(context.Background(), job); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	code := m.Run()
 	if err := errors.Join(postgresServer.Close(), redisServer.Close()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -75,7 +82,7 @@ func openRedis(t *testing.T) shippedStore {
 	url, namespace := redisNamespace(t)
 	store, err := redis.Open(t.Context(), url, redis.Options{Namespace: namespace})
 	must(t, err)
-	t.Cleanup(func() { must(t, store.Close()) })
+	t.Cleanup(func() { store.Close() }) // a test may have closed it
 	ledger := func() ([]model.Applied, error) { return redis.Effects(t.Context(), url, namespace) }
 	return shippedStore{store: store, ledger: ledger, namespace: namespace}
 }
@@ -84,7 +91,7 @@ func openRedisTTL(t *testing.T) shippedStore {
 	url, namespace := redisNamespace(t)
 	store, err := redisttl.Open(t.Context(), url, redisttl.Options{Namespace: namespace})
 	must(t, err)
-	t.Cleanup(func() { must(t, store.Close()) })
+	t.Cleanup(func() { store.Close() }) // a test may have closed it
 	client, err := redis.NewClient(url, redis.Options{Namespace: namespace})
 	must(t, err)
 	t.Cleanup(func() { must(t, client.Close()) })

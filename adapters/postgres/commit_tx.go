@@ -94,7 +94,7 @@ func (s *Store) commit(ctx context.Context, op string, claim Claim, work func(pg
 	}
 	watcher.Locked()
 	uncommitted = true // stays set if work panics
-	err = commitWith(ctx, op, conn.Conn(), tx, work)
+	err = s.commitWith(ctx, op, conn.Conn(), tx, work)
 	uncommitted = err != nil
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,8 +155,8 @@ func TestCommitTxIdleTimeout(t *testing.T) {
 		f.begin(t, "m", at(lease), lease) // waits until the server has ended the transaction
 		return nil
 	})
-	if err == nil {
-		t.Fatal("no error, although the server had ended the transaction")
+	if !strings.Contains(fmt.Sprint(err), "CommitIdleTimeout") {
+		t.Fatalf("got %v, want an error that names the option", err)
 	}
 	f.effects(t, 0)
 }

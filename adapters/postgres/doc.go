@@ -41,9 +41,11 @@
 //
 // # Time
 //
-// Only the caller's clock counts; the server's clock is never read. Postgres stores microseconds: a call's now is
-// rounded down, the end of a lease is rounded up. So no claim is taken over early, not even by a nanosecond, and no
-// lease is empty. Time zones have no influence, neither a time's location nor the TimeZone setting.
+// Only the caller's now counts. Package consume passes the time of the server; see [Store.ServerTime].
+//
+// Postgres stores microseconds: a call's now is rounded down, the end of a lease is rounded up. So no claim is taken
+// over early, not even by a nanosecond, and no lease is empty. Time zones have no influence, neither
+// a time's location nor the TimeZone setting.
 //
 // # Round trips
 //

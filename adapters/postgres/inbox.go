@@ -96,7 +96,7 @@ func (i *Inbox) apply(ctx context.Context, op, consumer, messageID string, now t
 	if !fresh {
 		return false, nil
 	}
-	if err := commitWith(ctx, op, conn.Conn(), tx, work); err != nil {
+	if err := i.commitWith(ctx, op, conn.Conn(), tx, work); err != nil {
 		return false, err
 	}
 	return true, nil

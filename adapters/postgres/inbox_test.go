@@ -244,8 +244,8 @@ func TestApplyTxIdleTimeout(t *testing.T) {
 		f.applies(t, "m", at(1*time.Second), true) // waits until the server has ended the transaction
 		return nil
 	})
-	if applied || err == nil {
-		t.Fatal("no error, although the server had ended the transaction")
+	if applied || !strings.Contains(fmt.Sprint(err), "CommitIdleTimeout") {
+		t.Fatalf("got %v, want an error that names the option", err)
 	}
 	f.marked(t, "m", at(1*time.Second))
 	f.effects(t, 1)

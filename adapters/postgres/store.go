@@ -72,6 +72,18 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 	return found.record(), true, nil
 }
 
+// ServerTime returns the time of the server, for the loop of package consume.
+func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
+	var microseconds int64
+	if err := s.pool.QueryRow(ctx, serverTimeSQL, pgx.QueryExecModeExec).Scan(&microseconds); err != nil {
+		return time.Time{}, failed("server time", err)
+	}
+	return time.UnixMicro(microseconds), nil
+}
+
+// serverTimeSQL returns a number, because the text of a time depends on the session's DateStyle.
+const serverTimeSQL = `select (extract(epoch from clock_timestamp()) * 1000000)::bigint`
+
 const lookupSQL = `select false, r.state, r.attempts, r.lease_until, r.updated_at, r.token, coalesce(r.reason, ''), r.result
 from {table} r
 where r.consumer = $1::text and r.message_id = $2::text`

@@ -26,8 +26,22 @@ const beginSQL = `begin isolation level read committed read write`
 // which rolls back, too.
 const rollbackWait = 5 * time.Second
 
-// commitWith runs the caller's function in an open transaction and commits it.
-func commitWith(ctx context.Context, op string, conn *pgx.Conn, tx pgx.Tx, work func(pgx.Tx) error) error {
+// commitWith runs the caller's function in an open transaction and commits it. If the idle timeout has ended the session, the driver
+// often sees only a broken pipe, so the error names that option.
+func (h *handle) commitWith(ctx context.Context, op string, conn *pgx.Conn, tx pgx.Tx, work func(pgx.Tx) error) error {
+	began := time.Now()
+	err := runAndCommit(ctx, op, conn, tx, work)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if conn.IsClosed() && time.Since(began) >= h.opts.CommitIdleTimeout {
+		return fmt.Errorf("%w (the server ends a transaction that is idle for Options.CommitIdleTimeout, %v: "+
+			"do slow work before the transaction, or raise that option)", err, h.opts.CommitIdleTimeout)
+	}
+	return err
+}
+
+func runAndCommit(ctx context.Context, op string, conn *pgx.Conn, tx pgx.Tx, work func(pgx.Tx) error) error {
 	if err := work(lentTx{tx}); err != nil {
 		return workFailed(op, conn, err)
 	}

@@ -47,6 +47,9 @@ func (s *Store) begin(ctx context.Context, op, consumer, messageID, nonce string
 	if err != nil {
 		return model.Record{}, false, err
 	}
+	if err := s.guard.CheckOnce(ctx, s.client); err != nil {
+		return model.Record{}, false, model.NoEffect(wrap(op, err))
+	}
 	p, key := s.recordKey(consumer, messageID)
 	reply, err := s.run(ctx, s.scripts.begin, []string{key, p.counter}, at, until, nonce, s.partitions, p.number)
 	if err != nil {

@@ -55,11 +55,11 @@
 //
 // If a master is unreachable, completions wait for its replica, and other calls fail. A completion waits until
 // its context ends, or 5 s without a deadline. So set FinishWithin of package consume above the time of a failover,
-// which is cluster-node-timeout and a few seconds. A completion that was sent and gets no reply still fails.
+// which is cluster-node-timeout and a few seconds. That package also retries a completion that got no reply.
 //
 // # Time
 //
-// All times come from the callers' clocks. The server's clock is never used, and no key expires.
+// All times come from the callers, and no key expires. Package consume passes the time of the server; see [Store.ServerTime].
 //
 // Times are stored in whole microseconds since 1970, rounded down. Redis compares numbers as doubles, which are exact
 // for microseconds until the year 2255, but not for nanoseconds. Because of the rounding a claim can be taken over up
@@ -67,11 +67,15 @@
 //
 // # Server settings
 //
-//   - Durability: with appendonly and appendfsync always, Redis loses nothing that it has acknowledged. With weaker
-//     settings, set [model.Contract].LosesOnCrash. A failover loses what the replica had not received.
-//   - maxmemory-policy must be noeviction. If Redis evicts a DONE record, the next duplicate is handled again.
-//     [Open] and [Store.Warm] log a warning under an allkeys policy. The volatile policies spare keys without a TTL.
-//   - A full server refuses new claims. Open and Prune still work there, if the namespace exists.
+// [Open] and [Store.Warm] ask each master with INFO, and return an error if it may lose records. A store that nobody has warmed does
+// that before its first Begin. A server that hides its settings is accepted.
+//
+//   - appendonly must be yes, unless you set Options.AllowLossOnCrash.
+//   - With a memory limit, maxmemory-policy must not be an allkeys policy, unless you set Options.AllowEviction. The volatile
+//     policies spare keys without a TTL.
+//
+// A full server refuses new claims. Open and Prune still work there, if the namespace exists. adapters/README.md lists the losses
+// that no store can prevent.
 //
 // # Build your own store
 //

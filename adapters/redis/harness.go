@@ -25,9 +25,9 @@ const (
 	settlePause = 5 * time.Millisecond
 )
 
-// Prepare creates a namespace with the default number of partitions. It can be called repeatedly.
+// Prepare creates a namespace with the default number of partitions, on any server. It can be called repeatedly.
 func Prepare(ctx context.Context, url, namespace string) error {
-	s, err := Open(ctx, url, Options{Namespace: namespace, PoolSize: 1})
+	s, err := Open(ctx, url, Options{Namespace: namespace, PoolSize: 1, AllowEviction: true, AllowLossOnCrash: true})
 	if err != nil {
 		return fmt.Errorf("redis: prepare: %w", err)
 	}

@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"bytes"
-	"log"
 	"strconv"
 	"strings"
 	"testing"
@@ -59,22 +57,4 @@ func TestPruneJobStartsOnFullServer(t *testing.T) {
 	if _, err := Open(t.Context(), url, Options{Namespace: "new"}); err == nil || !strings.Contains(err.Error(), "OOM") {
 		t.Errorf("a new namespace: %v; want the server's OOM", err)
 	}
-}
-
-func TestOpenWarnsOfEviction(t *testing.T) {
-	url, admin := privateRedis(t)
-	var logged bytes.Buffer
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	for policy, evicts := range map[string]bool{"noeviction": false, "volatile-lru": false, "allkeys-lru": true, "allkeys-random": true} {
-		mustRun(t, admin.ConfigSet(t.Context(), "maxmemory-policy", policy))
-		logged.Reset()
-		open(t, url, Options{Namespace: "n"})
-		if strings.Contains(logged.String(), "maxmemory-policy="+policy) != evicts {
-			t.Errorf("%s: the log has %q; want a warning: %v", policy, &logged, evicts)
-		}
-	}
-
-	mustRun(t, admin.Do(t.Context(), "acl", "setuser", "default", "-info"))
-	open(t, url, Options{Namespace: "n"})
 }

@@ -218,7 +218,7 @@ func TestDeadlineEndsAHungCall(t *testing.T) {
 	defer silent.Close()
 	quiet, err := New(goredis.NewClient(&goredis.Options{
 		Addr: silent.Addr().String(), MaxRetries: -1, ContextTimeoutEnabled: true,
-	}), Options{Namespace: "n"})
+	}), Options{Namespace: "n", AllowEviction: true, AllowLossOnCrash: true}) // so that Begin sends no INFO first
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/effectonce/effectonce/adapters/internal/rediseviction"
+	"github.com/effectonce/effectonce/adapters/internal/redisguard"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -29,6 +29,11 @@ type Options struct {
 	// cluster. All workers of a namespace must use the same number. Default: 16.
 	Partitions int
 
+	// AllowEviction accepts a server that may evict records. A duplicate of an evicted message is handled again.
+	AllowEviction bool
+	// AllowLossOnCrash accepts a server without an append-only file. Its crash loses the latest records, and their committed effects.
+	AllowLossOnCrash bool
+
 	// Addr is a host:port to connect to instead of the one in the URL, such as a worker's proxy. Open uses it.
 	Addr string
 	// PoolSize is the maximum number of connections, and so of concurrent calls. Open uses it. Default: pool_size
@@ -46,6 +51,7 @@ type Store struct {
 	partitions string
 	slots      []slot
 	scripts    scripts
+	guard      *redisguard.Guard
 }
 
 // New returns a Store that uses your client. You must close the client yourself. New does not connect; call
@@ -73,6 +79,7 @@ func New(client goredis.UniversalClient, o Options) (*Store, error) {
 		partitions: strconv.Itoa(o.Partitions),
 		slots:      newSlots(o.Namespace, o.Partitions),
 		scripts:    newScripts(),
+		guard:      &redisguard.Guard{AllowEviction: o.AllowEviction, AllowLossOnCrash: o.AllowLossOnCrash},
 	}, nil
 }
 
@@ -106,12 +113,15 @@ func (s *Store) Close() error {
 	return wrap("close", s.client.Close())
 }
 
-// Warm stores the number of partitions, or returns an error if the namespace already has another number. It also loads
-// the scripts, so that the first call is as fast as the others. It can be called repeatedly.
+// Warm returns an error if the server may lose records; see the package doc. Then it stores the number of partitions, or returns
+// an error if the namespace already has another number. It also loads the scripts, so that the first call is as fast as the others.
+// It can be called repeatedly.
 //
-// On a full server Warm works for an existing namespace, so that a job can start and prune. If the server may evict
-// records, Warm logs a warning with the default logger of log/slog.
+// On a full server Warm works for an existing namespace, so that a job can start and prune.
 func (s *Store) Warm(ctx context.Context) error {
+	if err := s.guard.Check(ctx, s.client); err != nil {
+		return failed("warm", err)
+	}
 	layout := layoutKey(s.namespace)
 	_, setErr := s.send(ctx, 1, "setnx", layout, s.partitions)
 	full := goredis.HasErrorPrefix(setErr, "OOM ") // a full server refuses SETNX even if the key exists
@@ -128,7 +138,6 @@ func (s *Store) Warm(ctx context.Context) error {
 	if reply != s.partitions {
 		return fmt.Errorf("redis: warm: namespace %s has %v partitions, not %s", s.namespace, reply, s.partitions)
 	}
-	rediseviction.Warn(ctx, s.client, rediseviction.WithoutTTL)
 	if s.hasScripts(ctx) {
 		return nil
 	}
@@ -138,6 +147,24 @@ func (s *Store) Warm(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// ServerTime returns the time of the server, for the loop of package consume. On a cluster, all workers of a namespace ask the same
+// master.
+func (s *Store) ServerTime(ctx context.Context) (_ time.Time, err error) {
+	const op = "server time"
+	server := s.client
+	if cluster, isCluster := server.(*goredis.ClusterClient); isCluster {
+		server, err = cluster.MasterForKey(ctx, layoutKey(s.namespace))
+		if err != nil {
+			return time.Time{}, wrap(op, err)
+		}
+	}
+	now, err := server.Time(ctx).Result()
+	if redisguard.IsForbidden(err) {
+		err = fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
+	}
+	return now, wrap(op, err)
 }
 
 // Contract returns the facts about this store: increasing tokens, times in microseconds, the callers' clock. If your

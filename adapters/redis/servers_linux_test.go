@@ -56,7 +56,7 @@ func startNode(t *testing.T, password string, settings ...string) *node {
 	config := []string{
 		"bind " + ip, "cluster-announce-ip " + ip, "port " + nodePort,
 		"requirepass " + password, "masterauth " + password,
-		`save ""`, "repl-diskless-sync-delay 0",
+		`save ""`, "appendonly yes", "appendfsync no", "repl-diskless-sync-delay 0",
 	}
 	config = append(config, settings...)
 

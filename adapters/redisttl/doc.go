@@ -52,8 +52,6 @@
 //
 // # Server settings
 //
-//   - Durability: with appendonly and appendfsync always, Redis loses nothing that it has acknowledged. With weaker
-//     settings, set [model.Contract].LosesOnCrash. A failover loses what the replica had not received.
-//   - maxmemory-policy must be noeviction. All keys here have a TTL, so the volatile policies would evict DONE records.
-//     [Open] and [Store.Warm] log a warning under any other policy.
+// The store checks its server as package redis does. All keys here have a TTL, so with a memory limit, maxmemory-policy must be
+// noeviction. adapters/README.md lists the losses that no store can prevent.
 package redisttl

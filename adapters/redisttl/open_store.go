@@ -11,7 +11,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/effectonce/effectonce/adapters/internal/rediseviction"
+	"github.com/effectonce/effectonce/adapters/internal/redisguard"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/model"
 )
@@ -28,6 +28,11 @@ type Options struct {
 	// the broker's longest redelivery, or a late duplicate is handled again. Minimum: 1ms. Default:
 	// [model.DefaultWindow].
 	Window time.Duration
+
+	// AllowEviction accepts a server that may evict records. A duplicate of an evicted message is handled again.
+	AllowEviction bool
+	// AllowLossOnCrash accepts a server without an append-only file. After its crash, duplicates of the latest messages are handled again.
+	AllowLossOnCrash bool
 
 	// Addr is a host:port to connect to instead of the one in the URL, such as a worker's proxy. Open uses it.
 	Addr string
@@ -46,6 +51,7 @@ type Store struct {
 	window  string // ms
 	scripts scripts
 	claims  claims
+	guard   *redisguard.Guard
 }
 
 var (
@@ -85,6 +91,7 @@ func New(client goredis.UniversalClient, o Options) (*Store, error) {
 			extend:   redis.NewScript(extendSource),
 		},
 		claims: claims{held: make(map[string]held)},
+		guard:  &redisguard.Guard{KeysExpire: true, AllowEviction: o.AllowEviction, AllowLossOnCrash: o.AllowLossOnCrash},
 	}, nil
 }
 
@@ -111,15 +118,17 @@ func (s *Store) Close() error {
 	return wrap("close", s.client.Close())
 }
 
-// Warm loads the scripts, so that the first call is as fast as the others. It can be called repeatedly. If the server may
-// evict records, Warm logs a warning with the default logger of log/slog.
+// Warm returns an error if the server may lose records; see the package doc. It also loads the scripts, so that the first call is as
+// fast as the others. It can be called repeatedly.
 func (s *Store) Warm(ctx context.Context) error {
+	if err := s.guard.Check(ctx, s.client); err != nil {
+		return failed("warm", err)
+	}
 	for _, script := range []redis.Script{s.scripts.complete, s.scripts.release, s.scripts.extend} {
 		if err := script.Load(ctx, s.client); err != nil {
 			return failed("warm", err)
 		}
 	}
-	rediseviction.Warn(ctx, s.client, rediseviction.WithTTL)
 	return nil
 }
 

@@ -32,6 +32,9 @@ func (s *Store) Begin(ctx context.Context, consumer, messageID string, now time.
 	if err := checkLease(op, lease); err != nil {
 		return model.Record{}, false, err
 	}
+	if err := s.guard.CheckOnce(ctx, s.client); err != nil {
+		return model.Record{}, false, model.NoEffect(wrap(op, err))
+	}
 	key, token, began := s.key(consumer, messageID), rand.Text(), time.Now()
 	met, err := redis.Send(ctx, s.client, 1, "set", key, "p:"+token, "nx", "get", "px", milliseconds(lease))
 	if errors.Is(err, goredis.Nil) {

@@ -51,7 +51,7 @@ func dialWith(t testing.TB, c *mysql.Config, dial mysql.DialContextFunc) {
 	c.Net = network
 }
 
-// compress changes nothing before v1.9 of the driver, which refuses that setting. TestNewestDrivers in ci/outside has a later one.
+// compress changes nothing before v1.9 of the driver, which refuses that setting. TestOtherDrivers in ci/outside has such a version.
 func compress(c *mysql.Config) {
 	asking := c.Clone()
 	asking.Params = map[string]string{"compress": "true"}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
@@ -13,21 +12,27 @@ import (
 
 func TestNoGoroutineLeaks(t *testing.T) {
 	testlevel.Long(t, "it compiles a module with many libraries")
-	checkLeaks(t)
+	checkLeaks(newLeakModule(t))
 }
 
 // A client of a newer go-redis has a goroutine of its own.
-func TestNoGoroutineLeaksOnNewestDrivers(t *testing.T) {
+func TestNoGoroutineLeaksOnOtherDrivers(t *testing.T) {
 	testlevel.Long(t, "it compiles a module with many libraries")
-	checkLeaks(t, newestDrivers()...)
+	s := newLeakModule(t)
+	s.useOtherDrivers()
+	checkLeaks(s)
+}
+
+func newLeakModule(t *testing.T) *userModule {
+	return newModule(t, map[string]string{"leak_test.go": readFile(t, "testdata/goleak/leak_test.go")})
 }
 
 // checkLeaks runs each server's tests in a process of their own, because a later test would give goroutines time to end.
-func checkLeaks(t *testing.T, drivers ...string) {
-	s := newModule(t, map[string]string{"leak_test.go": readFile(t, "testdata/goleak/leak_test.go")})
+func checkLeaks(s *userModule) {
+	t := s.t
 	s.useServersOfCaller()
 	s.env = append(s.env, "EFFECTONCE_ONLY=handwritten", "EFFECTONCE_COMPLETE=0")
-	s.mustBuild("go mod edit -require " + strings.Join(append(drivers, "go.uber.org/goleak@v1.3.0"), " -require "))
+	s.mustBuild("go mod edit -require go.uber.org/goleak@v1.3.0")
 	s.mustBuild("go test -c -o leak.test")
 	for _, server := range []struct {
 		name, variable string

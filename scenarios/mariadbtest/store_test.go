@@ -47,9 +47,9 @@ func tokenStore(t *testing.T, keyType string) scenarios.Harness {
 func TestStoreNeedsBinaryKeys(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests, or starts more servers")
 	right := tokenStore(t, "VARBINARY(255)")
-	testharness.WantNoViolation(t, right, scenarios.Only(scenarios.Stepped), scenarios.Plans(40))
+	testharness.WantNoViolation(t, right, testharness.BareRefusal, scenarios.Only(scenarios.Stepped), scenarios.Plans(40))
 	if right.Server.Kill != nil {
-		testharness.WantNoViolation(t, right, scenarios.Only(scenarios.Chaos), scenarios.Classes(scenarios.ClassServerCrash, scenarios.ClassServerPause), scenarios.Plans(2))
+		testharness.WantNoViolation(t, right, testharness.BareRefusal, scenarios.Only(scenarios.Chaos), scenarios.Classes(scenarios.ClassServerCrash, scenarios.ClassServerPause), scenarios.Plans(2))
 	}
 	testharness.WantViolation(t, tokenStore(t, "VARCHAR(255) COLLATE utf8mb4_general_ci"), model.KeysIndependent)
 }

@@ -44,8 +44,10 @@ type database struct {
 	hasZoneOfKit         atomic.Bool  // see setTimeZone
 }
 
-// The table of effects lies in a schema of its own, beside the handler's tables. Every role may write to it.
-const effectTable = `CREATE SCHEMA effectonce; CREATE TABLE effectonce.effects (message_id text NOT NULL, effect_id text NOT NULL);
+// The table of effects lies in a schema beside the handler's tables. Every role may write to it. The schema exists already if the
+// handler uses the finished store with its default options.
+const effectTable = `CREATE SCHEMA IF NOT EXISTS effectonce;
+	CREATE TABLE effectonce.effects (message_id text NOT NULL, effect_id text NOT NULL);
 	ALTER TABLE effectonce.effects REPLICA IDENTITY FULL;
 	GRANT USAGE ON SCHEMA effectonce TO PUBLIC; GRANT INSERT ON effectonce.effects TO PUBLIC`
 

@@ -12,7 +12,6 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
-	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 )
 
@@ -86,7 +85,6 @@ func TestHandlerThatNoticesReuseGetsFullSearch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			testservers.SkipIfPgxIsTooOld(t, c.parameter)
 			db := pgtest.Database[string](t, schema+"; CREATE TABLE orders (id text"+c.column+")").Watch("orders", "SELECT count(*) FROM orders WHERE id = $1")
 			tier := scenarios.Concurrent
 			if c.want == "NEVER ENDS" {

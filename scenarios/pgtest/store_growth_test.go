@@ -27,7 +27,6 @@ func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
 		"a cleaner with a low rate":    {cleansIdle: true, gap: "limits its own rate"},
 	} {
 		var lines []string
-		bareRefusal := scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
 		r := testharness.Explore(t, db.Store(func(pool *pgxpool.Pool) scenarios.Store {
 			s, started := leases(pool, func(error) bool { return false }), time.Now()
 			begin, finish := s.Begin, s.Complete
@@ -53,7 +52,7 @@ func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
 				return int(tag.RowsAffected()), err
 			}
 			return s
-		}), bareRefusal, scenarios.Only(scenarios.Chaos), scenarios.Classes("none"), scenarios.Plans(1),
+		}), testharness.BareRefusal, scenarios.Only(scenarios.Chaos), scenarios.Classes("none"), scenarios.Plans(1),
 			scenarios.Progress(func(line string) { lines = append(lines, line) }))
 		if len(r.Reasons) > 0 || r.Scope.Grows != c.grows || !strings.Contains(strings.Join(r.Gaps, "\n"), c.gap) {
 			t.Errorf("%s: grows %q, gaps %q", name, r.Scope.Grows, r.Gaps)

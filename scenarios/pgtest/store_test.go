@@ -66,7 +66,7 @@ func TestStoreThatCommitsEffects(t *testing.T) {
 			t.Errorf("the id %q: %v, want accepted: %v", id, err, accepted)
 		}
 	}
-	testharness.WantNoViolation(t, right, scenarios.Only(scenarios.Stepped), scenarios.Plans(40))
+	testharness.WantNoViolation(t, right, scenarios.Only(scenarios.Stepped), scenarios.Plans(40), testharness.BareRefusal)
 	testharness.WantViolation(t, db.Store(committing("token >= $2")), model.StaleClaimRefused)
 	testharness.WantRefused(t, db.Retries(3).Store(committing("token = $2")), "Database.Retries is for redistest")
 	testharness.WantRefused(t, db.Watch("claims", "SELECT 1").Store(committing("token = $2")), "leave out Watch")
@@ -186,7 +186,7 @@ func TestRowThatGoesOnlyWithItsKeyMakesPassPartial(t *testing.T) {
 				}
 				return err == nil, err
 			}}
-		}), scenarios.Only(scenarios.Concurrent), scenarios.Plans(1))
+		}), scenarios.Only(scenarios.Concurrent), scenarios.Plans(1), scenarios.AllowPartial())
 		if r.Scope.Grows != want {
 			t.Errorf("%s: grows: %q, want %q", expires, r.Scope.Grows, want)
 		}

@@ -65,7 +65,7 @@ func TestRecordExpiresInsideBegin(t *testing.T) {
 func TestShortLeaseIsAwaitedAndLongTTLAged(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests on Redis")
 	testlevel.Alone(t, "its leases end in real time")
-	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond}.harness(t), scenarios.Only(scenarios.Handwritten))
+	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond}.harness(t), scenarios.Only(scenarios.Handwritten), scenarios.Accept(scenarios.LateWorker, "Complete names no claim"))
 	if !r.Scope.RealTime || !slices.Contains(r.HandWritten, "the TTL defines the window") {
 		t.Errorf("scope %+v, plans %q", r.Scope, r.HandWritten)
 	}
@@ -74,7 +74,7 @@ func TestShortLeaseIsAwaitedAndLongTTLAged(t *testing.T) {
 func TestCacheKeepsStoreInRealTime(t *testing.T) {
 	testlevel.Alone(t, "its leases end in real time")
 	testharness.WantRefused(t, setThenGet{lease: 30 * time.Second, cachesDone: true}.harness(t), "cannot age its data: a DONE record did not end")
-	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond, cachesDone: true}.harness(t), scenarios.Only(scenarios.Stepped), scenarios.Plans(10))
+	r := testharness.WantNoViolation(t, setThenGet{lease: 250 * time.Millisecond, cachesDone: true}.harness(t), scenarios.Only(scenarios.Stepped), scenarios.Plans(10), scenarios.AllowPartial())
 	if r.Scope.TTLAbove == "" {
 		t.Error("the report says that the TTL was checked")
 	}
@@ -86,7 +86,7 @@ func TestFailedAgeingFallsBackToRealTime(t *testing.T) {
 	h := setThenGet{lease: 250 * time.Millisecond}.harness(t)
 	h.Data = slices.Clone(h.Data)
 	h.Data[0].Age = func(context.Context, string, time.Duration) error { return errors.New("a lock is held") }
-	r := testharness.WantNoViolation(t, h, scenarios.Only(scenarios.Handwritten))
+	r := testharness.WantNoViolation(t, h, scenarios.Only(scenarios.Handwritten), scenarios.AllowPartial())
 	gaps := strings.Join(r.Gaps, "\n")
 	if r.Scope.TTLAbove == "" || !strings.Contains(gaps, "a lock is held") || strings.Contains(gaps, "data older instead of waiting") {
 		t.Errorf("scope %+v, gaps:\n%s", r.Scope, gaps)

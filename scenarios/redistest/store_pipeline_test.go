@@ -41,5 +41,5 @@ func TestSecondClaimInsidePipeline(t *testing.T) {
 		t.Errorf("want a violation in a split pipeline:\n%s\n%s", r.Explain(), r.Plan)
 	}
 	t.Log(r.Explain())
-	testharness.WantNoViolation(t, db.Store(looksAndClaims((*redis.Client).TxPipeline)), only)
+	testharness.WantNoViolation(t, db.Store(looksAndClaims((*redis.Client).TxPipeline)), only, testharness.BareRefusal)
 }

@@ -38,7 +38,7 @@ func TestStoreOnRedis(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests on Redis")
 	t.Parallel()
 	db := redistest.Database(t)
-	r := testharness.WantNoViolation(t, db.Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32))
+	r := testharness.WantNoViolation(t, db.Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32), testharness.BareRefusal)
 	if !slices.ContainsFunc(r.Gaps, func(gap string) bool { return strings.Contains(gap, "those of go-redis were off") }) {
 		t.Errorf("no gap says that retries were off: %q", r.Gaps)
 	}
@@ -54,7 +54,7 @@ func TestRetriedClaimRefusesItsOwner(t *testing.T) {
 func TestStoreOnExistingRedis(t *testing.T) {
 	testlevel.Alone(t, "its leases end in real time")
 	if lend(t, "databases=4") {
-		testharness.WantNoViolation(t, redistest.Database(t).Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32))
+		testharness.WantNoViolation(t, redistest.Database(t).Store(marks(1)), scenarios.Only(scenarios.Stepped), scenarios.Plans(32), testharness.BareRefusal)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestLeaseEndsInsideRelease(t *testing.T) {
 	}
 	testharness.WantNoViolation(t, db.Store(unlocking(func(ctx context.Context, rdb *redis.Client, key, token string) error {
 		return deleteUnless(ctx, rdb, key, "~= ARGV[1]", token)
-	})), options[0])
+	})), options[0], testharness.BareRefusal, scenarios.Accept(scenarios.LateWorker, "Complete names no claim"))
 }
 
 func deleteUnless(ctx context.Context, rdb *redis.Client, key, condition, argument string) error {
@@ -122,7 +122,7 @@ func TestIndexThatIsNeverCleanedMakesPassPartial(t *testing.T) {
 				return errors.Join(rdb.ZAdd(ctx, "done", redis.Z{Score: float64(now.UnixMilli()), Member: c.Key()}).Err(), mark(ctx, c))
 			}
 			return s
-		}), scenarios.Only(scenarios.Concurrent), scenarios.Plans(1))
+		}), scenarios.Only(scenarios.Concurrent), scenarios.Plans(1), scenarios.AllowPartial())
 		if r.Scope.Grows != want {
 			t.Errorf("cleans: %v; grows: %q, want %q", cleans, r.Scope.Grows, want)
 		}

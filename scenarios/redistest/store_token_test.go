@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
@@ -33,8 +34,7 @@ func TestTokenWithTimeKeepsTimesOfProduction(t *testing.T) {
 				},
 			}
 		})
-		bareRefusal := scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
-		r, err := scenarios.Explore(t.Context(), h, bareRefusal, scenarios.Only(scenarios.Handwritten), func(c *config.Config) { c.StopsAtFirst = true })
+		r, err := scenarios.Explore(t.Context(), h, testharness.BareRefusal, scenarios.Only(scenarios.Handwritten), func(c *config.Config) { c.StopsAtFirst = true })
 		if err != nil || r.Verdict != want {
 			t.Errorf("a lease of %v: want %s, got %v:\n%s", realLease, want, err, r.Explain())
 		}

@@ -30,7 +30,7 @@ func (t testOfJobs) StartsProcesses() bool          { return t.s.startsProcesses
 func (t testOfJobs) IsOneProcess() bool             { return t.s.workers.isOneProcess }
 
 func (t testOfJobs) MentionsWatchedTable(text string) bool {
-	return slices.ContainsFunc(t.s.clean.watchedTables, func(table string) bool { return statement.Mentions(text, table) })
+	return t.s.mentionsEffectTable(text)
 }
 
 func (t testOfJobs) Probe(ctx context.Context, p *plan.Plan, j jobs.Mode, look func(context.Context, *jobs.Tracker) error) error {

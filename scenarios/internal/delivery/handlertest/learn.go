@@ -202,8 +202,13 @@ func (s *suite) warmUp(ctx context.Context, c *consumer) *delivery {
 	return x.lastDelivery()
 }
 
-// tablesOfKit are the names under which a statement mentions the table of announced effects.
-func tablesOfKit() []string { return []string{"effectonce", "effectonce_effects"} }
+// mentionsEffectTable reports whether a statement names a table that shows the effect.
+func (s *suite) mentionsEffectTable(text string) bool {
+	if !s.Watches() {
+		return statement.IsApplyTx(text)
+	}
+	return slices.ContainsFunc(s.clean.watchedTables, func(table string) bool { return statement.Mentions(text, table) })
+}
 
 // findEffectRequest finds the request of an effect that has no points of its own. It takes a delivery step by step until the effect
 // shows. The last write to a watched table is the effect then, or else the last write of all.
@@ -234,13 +239,8 @@ func (s *suite) findEffectRequest(ctx context.Context) error {
 		})
 		return err
 	})
-	if !s.Watches() {
-		tables = tablesOfKit()
-	}
 	s.clean.watchedTables = tables
-	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool {
-		return !slices.ContainsFunc(tables, func(table string) bool { return statement.Mentions(text, table) })
-	})
+	watched := slices.DeleteFunc(slices.Clone(writes), func(text string) bool { return !s.mentionsEffectTable(text) })
 	writes = append(writes, watched...) // so that the last write is a watched one, if there is any
 	if len(writes) > 0 {
 		s.clean.effectRequest = writes[len(writes)-1]

@@ -165,8 +165,7 @@ func (d *delivery) breaksEffectRequest(e instance.Event) bool {
 		return false
 	}
 	x, text := d.execution, e.Stop.Request.Text
-	writesKitsTable := slices.ContainsFunc(tablesOfKit(), func(table string) bool { return statement.Mentions(text, table) })
-	return writesKitsTable || x.withoutIDs(text) == x.suite.clean.effectRequest
+	return statement.IsApplyTx(text) || x.withoutIDs(text) == x.suite.clean.effectRequest
 }
 
 // isLastRequest reports whether the server has done all that the delivery would ask of it.

@@ -22,6 +22,12 @@ func Mentions(text, name string) bool {
 	return len(parts) > 0 && slices.Contains(words(text), parts[len(parts)-1])
 }
 
+// IsApplyTx reports whether a statement writes the kit's own table of effects. On Postgres, the tables of the finished store can lie in
+// the same schema.
+func IsApplyTx(text string) bool {
+	return strings.Contains(text, "effectonce.effects") || strings.Contains(text, "effectonce_effects")
+}
+
 func words(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"`", r) })
 }

@@ -127,7 +127,7 @@ func redisWithoutPersistence(t *testing.T) scenarios.Harness {
 	h.Name, h.Server = "redis without persistence", scenarios.Server{Kill: s.Kill, Restart: s.Restart, Stop: s.Stop}
 	h.Effects, h.Control = nil, nil
 	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {
-		store, err := redis.Open(ctx, s.DSN(), redis.Options{Namespace: env.Namespace, Addr: env.Addr})
+		store, err := redis.Open(ctx, s.DSN(), redis.Options{Namespace: env.Namespace, Addr: env.Addr, AllowLossOnCrash: true})
 		return fencer{store, store, store}, err
 	}
 	return h

@@ -83,7 +83,6 @@ func TestReusedBackendAccusesNoStore(t *testing.T) {
 
 func TestStoreThatCannotLogInToReusedBackendGetsNewOnes(t *testing.T) {
 	const strict = "&require_auth=!password"
-	testservers.SkipIfPgxIsTooOld(t, strict)
 	s := testservers.StartPostgres(t)
 	h := testservers.PostgresOn(t, s)
 	h.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {

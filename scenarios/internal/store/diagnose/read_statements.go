@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -25,7 +26,7 @@ func (all statements) work() statements {
 		if s.What != model.Statement || s.IsControl {
 			return false
 		}
-		isEffect := strings.Contains(s.Request, "effectonce.effects") || strings.Contains(s.Request, "effectonce_effects") // of ApplyTx
+		isEffect := statement.IsApplyTx(s.Request)
 		return !isEffect && !missedScript(s)
 	})
 }

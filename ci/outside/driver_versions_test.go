@@ -8,34 +8,35 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
-// newestDrivers are pinned, so that a new release cannot fail a commit. The other tests of the listings get the oldest
-// versions, from go.mod.
-func newestDrivers() []string {
-	return []string{
-		"github.com/go-sql-driver/mysql@v1.11.0",
-		"github.com/jackc/pgx/v5@v5.13.0",
-		"github.com/rabbitmq/amqp091-go@v1.17.0",
-		"github.com/redis/go-redis/v9@v9.24.1",
+// useOtherDrivers pins the versions that are farthest from go.mod: the oldest that work, and the newest go-redis, of which go.mod has
+// the oldest. It uses the command of install.md.
+func (s *userModule) useOtherDrivers() {
+	s.t.Helper()
+	for module, version := range map[string]string{
+		"github.com/go-sql-driver/mysql": "v1.8.1",
+		"github.com/jackc/pgx/v5":        "v5.7.6",
+		"github.com/rabbitmq/amqp091-go": "v1.10.0",
+		"github.com/redis/go-redis/v9":   "v9.24.1",
+	} {
+		s.mustBuild("go mod edit -replace " + module + "=" + module + "@" + version)
 	}
 }
 
-// needNewDriver lists the kit's own tests that skip a case or take another path on the oldest drivers.
-func needNewDriver() map[string]string {
+// dependOnDriver lists the kit's own tests that take another path on those versions.
+func dependOnDriver() map[string]string {
 	return map[string]string{
-		"adapters/postgres":                    "TestCommitTx|TestFailedCommitTx|TestFailedApplyTx|TestStoreFollowsFailover",
-		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|WithoutClientCommand|TestClientName",
+		"adapters/consume":                     "TestClosedStoreEndsRetries",
+		"adapters/postgres":                    "TestCommitTx|TestFailedCommitTx|TestFailedApplyTx|IdleTimeout|TestStoreFollowsFailover",
+		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|WithoutClientCommand|TestClientName|TestServerThat",
 		"adapters/backend":                     "BehindPgbouncer",
 		"chaos/proxy":                          "TestMariaDBOffersOnlyWhatProxyReads",
 		"scenarios/internal/database/sqlite":   "TestTicketReachesItsSession",
-		"scenarios/internal/fixture/encrypted": "TestPostgresKeepsTLS/.*(binding|certificate)",
-		"scenarios/internal/fixture/loops":     "TestLoopGetsUsedBackendsOnlyIfItCannotTell/require_auth",
-		"scenarios/internal/store/chaostier":   "TestStoreThatCannotLogInToReusedBackendGetsNewOnes",
-		"scenarios/pgtest":                     "TestHandlerThatNoticesReuseGetsFullSearch/require_auth",
+		"scenarios/internal/fixture/encrypted": "TestPostgresKeepsTLS/.*certificate",
 		"scenarios/redistest":                  "TestSubscriptionOutlivesItsWorker|TestClientClosesAfterItsLastSubscription",
 	}
 }
 
-func TestNewestDrivers(t *testing.T) {
+func TestOtherDrivers(t *testing.T) {
 	testlevel.Long(t, "it compiles a module with many libraries")
 	s := newReadmeModule(t, "dedup.go", "responses.go", "responses_test.go", "postgres.go", "postgres_test.go",
 		"inbox.go", "inbox_test.go", "charge_test.go", "outbox.go", "outbox_test.go")
@@ -46,13 +47,13 @@ func TestNewestDrivers(t *testing.T) {
 	}
 	s.useServersOfCaller()
 	s.env = append(s.env, "EFFECTONCE_SEED=1", "EFFECTONCE_KEEP=0", "TMPDIR="+os.TempDir()) // the servers' users must read certificates there
-	s.mustBuild("go mod edit -require " + strings.Join(newestDrivers(), " -require "))
+	s.useOtherDrivers()
 
 	s.mustPassOrSkip("EFFECTONCE_ONLY=handwritten EFFECTONCE_COMPLETE=0 go test -count=1 ./...", "ok")
 
 	s.env = append(s.env, "EFFECTONCE_REQUIRE="+os.Getenv("EFFECTONCE_REQUIRE"))
 	var packages, tests []string
-	for folder, pattern := range needNewDriver() {
+	for folder, pattern := range dependOnDriver() {
 		packages = append(packages, "github.com/effectonce/effectonce/"+folder)
 		tests = append(tests, pattern)
 	}
