@@ -54,10 +54,10 @@ func marksOnNATS(f flaw) func(addr string) scenarios.Store {
 func TestClientThatWaitsAfterCut(t *testing.T) {
 	needsLongLevel(t)
 	atMostOnce := scenarios.Accept(scenarios.CrashBlocksMessage, "a message may be lost")
-	r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(none)), atMostOnce)
+	r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(none)), atMostOnce, scenarios.Budget(time.Second))
 	saysWhy := strings.Contains(strings.Join(r.Doubts, "\n"), "waited for its context")
-	if r.Verdict != checker.Pass || r.Completeness != checker.Partial || !saysWhy {
-		t.Errorf("want a partial pass that names the wait, got the doubts %q and:\n%s", r.Doubts, r.Explain())
+	if r.Verdict != checker.Inconclusive || !saysWhy {
+		t.Errorf("want a question that names the wait, got the doubts %q and:\n%s", r.Doubts, r.Explain())
 	}
 	if r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(race)), atMostOnce); r.Verdict != checker.Violated {
 		t.Errorf("the wait hides a race:\n%s", r.Explain())

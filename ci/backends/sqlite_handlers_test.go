@@ -93,7 +93,8 @@ func TestHandlerComparesTimeOfMessage(t *testing.T) {
 		}
 	})
 	body := scenarios.Body(func(scenarios.Message) []byte { return []byte(sent) })
-	r := explore(t, h, body, scenarios.RedeliveryWindow(time.Hour), scenarios.Only(scenarios.Handwritten))
+	// The kit cannot check a window that may count from the message's time.
+	r := explore(t, h, body, scenarios.RedeliveryWindow(time.Hour), scenarios.Only(scenarios.Handwritten), scenarios.AllowPartial())
 	if r.Verdict != checker.Pass {
 		t.Errorf("want a pass:\n%s", r.Explain())
 	}

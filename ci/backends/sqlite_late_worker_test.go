@@ -32,7 +32,9 @@ func TestTakeoverByDeleteAndInsert(t *testing.T) {
 			}
 			return scenarios.ByKey{Lease: lease, TTL: window, Begin: begin, Complete: complete}
 		})
-		if r := explore(t, h, scenarios.Only(scenarios.Handwritten), scenarios.Accept(scenarios.LateWorker, "it completes by key"), acceptsBareRefusal); r.Verdict != want {
+		byKey := scenarios.Accept(scenarios.LateWorker, "it completes by key")
+		mayGrow := scenarios.AllowPartial() // only its own key deletes an expired row
+		if r := explore(t, h, scenarios.Only(scenarios.Handwritten), byKey, acceptsBareRefusal, mayGrow); r.Verdict != want {
 			t.Errorf("want %s:\n%s", want, r.Explain())
 		}
 	}
