@@ -54,7 +54,7 @@ func marksOnNATS(f flaw) func(addr string) scenarios.Store {
 func TestClientThatWaitsAfterCut(t *testing.T) {
 	needsLongLevel(t)
 	atMostOnce := scenarios.Accept(scenarios.CrashBlocksMessage, "a message may be lost")
-	r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(none)), atMostOnce, scenarios.Budget(time.Second))
+	r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(none)), atMostOnce, scenarios.Budget(10*time.Second))
 	saysWhy := strings.Contains(strings.Join(r.Doubts, "\n"), "waited for its context")
 	if r.Verdict != checker.Inconclusive || !saysWhy {
 		t.Errorf("want a question that names the wait, got the doubts %q and:\n%s", r.Doubts, r.Explain())

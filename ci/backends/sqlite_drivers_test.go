@@ -22,9 +22,9 @@ func TestKitActsAsBareDriver(t *testing.T) {
 	}
 }
 
-func wantOfWrittenPlans(t *testing.T, h scenarios.Harness, want checker.Verdict) checker.Report {
+func wantOfWrittenPlans(t *testing.T, h scenarios.Harness, want checker.Verdict, options ...scenarios.Option) checker.Report {
 	t.Helper()
-	r := explore(t, h, scenarios.Only(scenarios.Handwritten))
+	r := explore(t, h, append(options, scenarios.Only(scenarios.Handwritten))...)
 	if r.Verdict != want {
 		t.Errorf("want %s:\n%s", want, r.Explain())
 	}

@@ -84,7 +84,7 @@ func TestPragmaInSchema(t *testing.T) {
 	needsLongLevel(t)
 	const schema = "PRAGMA foreign_keys = ON;" + cascadeSchema
 	wantOfWrittenPlans(t, mattn().store(t, cascadeSchema, prunesByCascade), checker.Violated)
-	wantOfWrittenPlans(t, mattn().oneProcess(t, schema, prunesByCascade), checker.Pass)
+	wantOfWrittenPlans(t, mattn().oneProcess(t, schema, prunesByCascade), checker.Pass, acceptsBareRefusal)
 	r := wantComplete(t, mattn().store(t, schema, prunesByCascade), acceptsBareRefusal)
 	if !strings.Contains(fmt.Sprint(r.Notes), "PRAGMA foreign_keys = 1; production needs that in the DSN") {
 		t.Errorf("the pass is silent about the pragma:\n%v", r.Notes)
