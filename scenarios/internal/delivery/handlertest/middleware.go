@@ -181,9 +181,11 @@ func (e *exchange) work(ctx context.Context, w http.ResponseWriter) {
 func (e *exchange) read() error {
 	d := e.delivery
 	design := &d.execution.suite.http
-	hasResult := e.response.hasReceipt() || d.execution.happened(d.parts[0].message, model.EffectApplied)
+	hadEffect := d.execution.happened(d.parts[0].message, model.EffectApplied)
+	hasResult := e.response.hasReceipt() || hadEffect
 	isReplay := !e.hasRun.Load() && design.replays && hasResult
-	isFinished := !e.hasRun.Load() && !d.reusesKey() && e.response.isLike(design.pattern)
+	mayBeAboutOther := d.reusesKey() && !hadEffect // "finished" then refuses the request, because the other one has its key
+	isFinished := !e.hasRun.Load() && !mayBeAboutOther && e.response.isLike(design.pattern)
 	if !e.response.isSuccess() && !isFinished {
 		return e.refusal()
 	}
