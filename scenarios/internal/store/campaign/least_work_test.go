@@ -40,7 +40,7 @@ func TestOptionThatCutsWorkMakesPassPartial(t *testing.T) {
 		}
 	}
 	r := testharness.Explore(t, slotsHarness(""), acceptsBareRefusal, scenarios.Only(scenarios.Stepped), scenarios.Complete())
-	if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "EFFECTONCE_COMPLETE=0") {
+	if r.Verdict != checker.Inconclusive || !strings.Contains(r.Limit, "Only, Without or Classes cut the work") {
 		t.Error(r.Explain())
 	}
 }

@@ -32,7 +32,11 @@ func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
 			h := open(t)
 			testservers.NeedProcess(t, h)
 			h.Process.Args = nil // scenarios.Test finds them itself
-			scenarios.Test(t, h, inProcesses(scenarios.Budget(time.Second), scenarios.Plans(20))...)
+			options := inProcesses(scenarios.Budget(time.Second), scenarios.Plans(20))
+			if h.Contract.Retention == model.ByItself {
+				options = append(options, scenarios.AllowPartial()) // no plan of a Harness can age its TTL
+			}
+			scenarios.Test(t, h, options...)
 		})
 	}
 }
