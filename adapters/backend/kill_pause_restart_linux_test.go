@@ -79,7 +79,7 @@ func TestPausedPostgresContinuesAfterResume(t *testing.T) {
 
 func TestKilledRedisLosesItsData(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Redis, Options{Force: KindProcess})
+	s := startServer(t, Redis, Options{Force: KindProcess, Settings: []string{"appendonly=no"}})
 	opts, err := redis.ParseURL(s.DSN())
 	if err != nil {
 		t.Fatal(err)
