@@ -41,7 +41,7 @@ const randomToken = "gen_random_uuid()"
 
 func TestAgedStoreNamesLockedData(t *testing.T) {
 	testlevel.Long(t, "it runs whole tests, or waits for other processes, on Postgres")
-	r := testharness.WantNoViolation(t, agedStore{randomToken, "token", "30 s"}.harness(t), scenarios.Only(scenarios.Handwritten), testharness.BareRefusal)
+	r := testharness.WantNoViolation(t, agedStore{randomToken, "token", "30 s"}.harness(t), scenarios.Only(scenarios.Handwritten), scenarios.AllowPartial()) // its table grows
 	if gaps := strings.Join(r.Gaps, "\n"); r.Scope.RealTime || r.Scope.TTLAbove != "" || !strings.Contains(gaps, "while a transaction holds locks") {
 		t.Errorf("scope %+v, gaps:\n%s", r.Scope, gaps)
 	}
