@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -308,4 +309,19 @@ func beginOnAllNodes(ctx context.Context, s store) error {
 		}
 	}
 	return nil
+}
+
+func TestClusterWithOneForgetfulMasterIsRefused(t *testing.T) {
+	testlevel.Long(t, "it starts a cluster")
+	c := startCluster(t)
+	replica := c.addReplica(t, c.masters[0])
+	must(t, replica.ConfigSet(t.Context(), "appendonly", "no").Err())
+	s := c.newStore(t, 0)
+	if _, err := s.ServerTime(t.Context()); err != nil {
+		t.Error(err)
+	}
+	must(t, c.masters[1].ConfigSet(t.Context(), "appendonly", "no").Err())
+	if err := s.Warm(t.Context()); !strings.Contains(fmt.Sprint(err), "AllowLossOnCrash") {
+		t.Errorf("got %v, want a refusal", err)
+	}
 }

@@ -27,7 +27,7 @@ func dependOnDriver() map[string]string {
 	return map[string]string{
 		"adapters/consume":                     "TestClosedStoreEndsRetries",
 		"adapters/postgres":                    "TestCommitTx|TestFailedCommitTx|TestFailedApplyTx|IdleTimeout|TestStoreFollowsFailover",
-		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|WithoutClientCommand|TestClientName|TestServerThat",
+		"adapters/redis":                       "TestLostReplyIsNotRetried|WhileSlotMoves|ClusterFailover|ForgetfulMaster|WithoutClientCommand|TestClientName|TestServerThat",
 		"adapters/backend":                     "BehindPgbouncer",
 		"chaos/proxy":                          "TestMariaDBOffersOnlyWhatProxyReads",
 		"scenarios/internal/database/sqlite":   "TestTicketReachesItsSession",

@@ -31,8 +31,8 @@ func checkLibpq(t *testing.T, version string) {
 		{"TestStoreOnLibpq", "pass", "invariants held", 0},
 		{"TestWrongOnLibpq", "fail", "Look at orders_test.go:53", 0},
 		{"TestWrongOnPgx", "pass", "server errors", 0},
-		{"TestWrongOnDefault", "fail", "the pass is not complete, because this test links lib/pq", 1},
-		{"TestPortableStoreOnDefault", "fail", "the pass is not complete, because this test links lib/pq", 1},
+		{"TestWrongOnDefault", "fail", "the pass is not complete: this test links lib/pq", 1},
+		{"TestPortableStoreOnDefault", "fail", "the pass is not complete: this test links lib/pq", 1},
 		{"TestStoreOnDefault", "fail", "SQLSTATE 23505", 1},
 		{"TestTwoDrivers", "fail", "names no driver yet", 0},
 	} {

@@ -39,7 +39,7 @@ func (g *Guard) Check(ctx context.Context, client goredis.UniversalClient) (err 
 	case *goredis.Client:
 		err = g.checkServer(ctx, c)
 	case *goredis.ClusterClient:
-		err = c.ForEachMaster(ctx, g.checkServer)
+		err = c.ForEachShard(ctx, g.checkServer) // in newer drivers, ForEachMaster includes a master that has been replaced
 	}
 	if err == nil {
 		g.passed.Store(true)
@@ -55,6 +55,9 @@ func (g *Guard) checkServer(ctx context.Context, server *goredis.Client) error {
 	}
 	if info.Err() != nil {
 		return info.Err()
+	}
+	if info.Item("Cluster", "cluster_enabled") == "1" && info.Item("Replication", "role") == "slave" {
+		return nil
 	}
 	if info.Item("Persistence", "loading") == "1" {
 		return errors.New("the server is loading its data") // and reports no append-only file while it reads one

@@ -19,6 +19,6 @@ func TestAttempts(t *testing.T) {
 			m.PutAside()
 			return rdb.RPush(ctx, "dead letters", m.Body).Err()
 		}
-		return handleOnce(ctx, Dedup{rdb, scenarios.Lease}, m.ID, m)
+		return handleOnce(ctx, Dedup{rdb, scenarios.Lease}, "claim:"+m.ID, m)
 	})
 }

@@ -13,8 +13,8 @@ import (
 func TestLocks(t *testing.T) {
 	t.Parallel()
 	scenarios.Test(t, pgtest.Handler(t, locksSchema, func(db *pgxpool.Pool) scenarios.Handler {
-		locks := NewLocks(db, scenarios.Lease)
 		return func(ctx context.Context, m scenarios.Message) error {
+			locks := NewLocks(db, scenarios.Lease) // each delivery is an owner of its own
 			if mine, err := locks.Claim(ctx, m.ID); err != nil || !mine {
 				return err
 			}
