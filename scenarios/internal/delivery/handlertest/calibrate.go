@@ -38,6 +38,7 @@ type calibration struct {
 	leaseIsInKeys        bool          // so it can end while a transaction is open
 	leaksHeartbeat       bool          // so ageing would end a claim that waiting does not
 	worksOnOldData       bool          // a new message has its usual effect on very old data
+	isLeaseTooLong       bool          // see [suite.askForShorterLease]
 	affordablePause      time.Duration // in real time
 
 	slowWork []time.Duration // each outlasts a timeout that runs during the work
@@ -71,9 +72,9 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 	if err := s.learnClaim(ctx); err != nil {
 		return "", err
 	}
-	if s.times.waitsLong {
-		s.adviseShorter("a duplicate waits while another worker has the message, and plans have hundreds of such duplicates",
-			"a wait of some milliseconds")
+	if s.times.waitsLong && s.TestsHandler && s.Config.Progress != nil {
+		s.Config.Progress(s.Name + ": a duplicate waits while another worker has the message, and plans have hundreds of such duplicates; " +
+			"give your code a wait of some milliseconds in the test")
 	}
 	couldAge := s.ages()
 	stepsWithAgeing := []func(context.Context) error{
@@ -87,10 +88,6 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		if err := step(ctx); err != nil {
 			return "", err
 		}
-	}
-	if s.Config.RenewsClaims && s.times.lease > shortWait {
-		s.adviseShorter(fmt.Sprintf("a lease of %s renews itself, so the kit has to await it in real time", observe.Short(s.times.lease)),
-			"the lease scenarios.Lease")
 	}
 	s.goroutines.knowsUsual.Store(true)
 	if err := s.findHeartbeat(ctx); err != nil {
@@ -118,13 +115,6 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 		s.times.affordablePause = max(s.times.affordablePause, 2*s.times.lease)
 	}
 	return "", nil
-}
-
-// adviseShorter says at once which time of the code makes its test slow or partial.
-func (s *suite) adviseShorter(why, shorter string) {
-	if s.TestsHandler && s.Config.Progress != nil {
-		s.Config.Progress(fmt.Sprintf("%s: %s; give your code %s in the test", s.Name, why, shorter))
-	}
 }
 
 // surveyTimes finds the times that a delivery writes and ageing does not move.
@@ -162,6 +152,9 @@ func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
 
 // ExtendPass implements [rig.PassExtender].
 func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
+	if err := s.awaitWatch(ctx); err != nil {
+		return err
+	}
 	if s.TestsHandler && s.ages() {
 		var onNewSessions mode
 		claim := s.claimProbeIn(ctx, onNewSessions.forPurpose(probing))

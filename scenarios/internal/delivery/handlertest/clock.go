@@ -89,6 +89,10 @@ func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 		x.skippedTimers = x.jobs.HasStalledJob() && d > shortWait
 	}
 	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
+	isRealWait := pause.Age == nil && !pause.IsTooLong
+	if isRealWait && 0 < x.waitsUpTo && x.waitsUpTo < left {
+		return errMustWait
+	}
 	requestsBefore := x.requestsSoFar()
 	if err := x.Pass(ctx, pause); err != nil {
 		x.noteLeftOut(err)

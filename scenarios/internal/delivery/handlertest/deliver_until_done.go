@@ -68,7 +68,8 @@ func (x *execution) endClaimsForPollers(ctx context.Context) error {
 
 func (x *execution) mayAgeForPollers() bool {
 	s := x.suite
-	wouldPollLong := s.times.pollsForClaim && s.times.lease > x.realTimeUpTo
+	mayPoll := s.times.pollsForClaim || (s.loop != nil && !s.Claimless) // the probe may have taken a loop's back-off for sleep
+	wouldPollLong := mayPoll && s.times.lease > x.realTimeUpTo
 	return wouldPollLong && x.isAlone() && s.ages()
 }
 
@@ -82,6 +83,9 @@ func (x *execution) isPolling() bool {
 	doesNotPoll := func(d *delivery) bool { return !search.Polls(d.Call, x.suite.clean.repeats) }
 	if !slices.ContainsFunc(running, doesNotPoll) {
 		return true
+	}
+	if !x.suite.times.pollsForClaim {
+		return false
 	}
 	isNotWaiting := func(d *delivery) bool {
 		if d.effectsSoFar() > 0 && doesNotPoll(d) {
@@ -223,6 +227,9 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 			d.log(model.GivenUp, "")
 			return nil
 		}
+		if 0 < x.patience && x.patience <= waited && x.canAge() { // whatever needs real time has had it
+			x.realTimeUpTo = min(x.realTimeUpTo, shortWait)
+		}
 		waited += waits[0]
 		if err := x.letTimePass(ctx, waits[0]); err != nil {
 			return err
@@ -259,6 +266,9 @@ func (x *execution) redeliveryPauses(key int) []time.Duration {
 	for left := x.patience - redeliveries*wait; left > 0; left -= wait {
 		wait = min(2*wait, left) // doubling keeps the attempts few, for a handler that counts them
 		waits = append(waits, wait)
+	}
+	if redeliveries*wait > x.patience && x.canAge() { // the first pause has all of the real time
+		waits[0] = max(wait, x.patience)
 	}
 	isRenewed := s.times.leaksHeartbeat && x.mayStillRenew()
 	ageingEndsClaim := x.canAge() && !isRenewed

@@ -25,40 +25,62 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	return s.awaitRefusedMessage(ctx, stuck)
 }
 
+// mayBeFromAgeing reports whether real time might have ended what has kept a message waiting.
+func mayBeFromAgeing(stuck *playscenes.Outcome) bool {
+	return (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && !stuck.Scene.Plan.IsFaultless()
+}
+
+func (s *suite) leaseMayBeLonger(stuck *playscenes.Outcome) bool {
+	return !s.Config.LeaseIsKnown && !stuck.Scene.Plan.IsUndisturbed()
+}
+
+// cannotOutwaitLease reports whether only a wait for a very long lease could decide about a message.
+func (s *suite) cannotOutwaitLease(stuck *playscenes.Outcome) bool {
+	isLeaseInDoubt := s.Config.LeaseIsKnown || stuck.Missed
+	return mayBeFromAgeing(stuck) && s.times.lease > longestWait && isLeaseInDoubt
+}
+
+// patientMode returns the mode of the run that gives a refused message more time. isNeeded is false if no such run can tell more.
+func (s *suite) patientMode(stuck *playscenes.Outcome) (m mode, isNeeded bool) {
+	m = faithfully()
+	m.realTimeUpTo = 2 * longestWait
+	if !stuck.Scene.Plan.IsUndisturbed() {
+		m.patience = longestWait
+	}
+	if s.times.lease > longestWait && !mayBeFromAgeing(stuck) {
+		m.realTimeUpTo = 0 // nothing was broken, so no claim is left
+	}
+	if m.patience > 0 && s.habits.waitedInVain.Load() && s.ageingReplacesWait() {
+		m.realTimeUpTo = 0
+	}
+	mayNeedTime := mayBeFromAgeing(stuck) || s.leaseMayBeLonger(stuck) || intime.RefusesSlowly(stuck.Log)
+	return m, mayNeedTime && !s.cannotOutwaitLease(stuck)
+}
+
+func (s *suite) sayPatience(m mode) {
+	if m.patience == 0 || m.realTimeUpTo == 0 || s.Config.Progress == nil {
+		return
+	}
+	wait := m.patience
+	if !s.ages() && s.times.lease <= longestWait {
+		wait = max(wait, redeliveries*s.pastLease())
+	}
+	s.Config.Progress(fmt.Sprintf("%s: waiting up to %v until the handler accepts a message that it refuses (option HandlerLease)", s.Name, wait))
+}
+
 // awaitRefusedMessage decides about a message that the handler has refused until the kit gave up.
 func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	isUndisturbed := stuck.Scene.Plan.IsUndisturbed()
-	hasFault := !stuck.Scene.Plan.IsFaultless()
-	leaseMayBeLonger := !s.Config.LeaseIsKnown && !isUndisturbed
-	mayBeFromAgeing := (stuck.Shortcuts.Has(playscenes.Aged) || stuck.Missed) && hasFault
-	leaseIsTooLong := s.times.lease > longestWait
-	if mayBeFromAgeing && leaseIsTooLong {
-		if s.Config.LeaseIsKnown || stuck.Missed {
-			return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
-		}
+	if s.cannotOutwaitLease(stuck) {
+		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
 	}
 
 	patient := stuck
-	if mayBeFromAgeing || leaseMayBeLonger || intime.RefusesSlowly(stuck.Log) {
-		m := faithfully()
-		m.realTimeUpTo = 2 * longestWait
-		if !isUndisturbed {
-			m.patience = longestWait
-		}
-		if leaseIsTooLong && !mayBeFromAgeing {
-			m.realTimeUpTo = 0 // nothing was broken, so no claim is left
-		}
-		if m.patience > 0 && s.habits.waitedInVain.Load() {
-			if !s.ageingReplacesWait() {
+	if m, isNeeded := s.patientMode(stuck); isNeeded {
+		if !s.isInBackground(stuck.Scene, m) {
+			if m.patience > 0 && s.habits.waitedInVain.Load() && !s.ageingReplacesWait() {
 				return stuck.LeaveUnconfirmed("The kit had waited in vain for another message, and did not wait again."), nil
 			}
-			m.realTimeUpTo = 0
-		} else if m.patience > 0 && s.Config.Progress != nil {
-			wait := m.patience
-			if !leaseIsTooLong {
-				wait = max(wait, redeliveries*s.pastLease())
-			}
-			s.Config.Progress(fmt.Sprintf("%s: waiting up to %v until the handler accepts a message that it refuses (option HandlerLease)", s.Name, wait))
+			s.sayPatience(m)
 		}
 		var err error
 		if patient, err = s.play(ctx, stuck.Scene, m); err != nil {
@@ -66,6 +88,9 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 		}
 	}
 
+	isUndisturbed := stuck.Scene.Plan.IsUndisturbed()
+	hasFault := !stuck.Scene.Plan.IsFaultless()
+	leaseMayBeLonger := s.leaseMayBeLonger(stuck)
 	waited := longestRefusal(patient.Log)
 	if patient.Violated() {
 		switch {

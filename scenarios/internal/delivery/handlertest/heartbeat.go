@@ -11,7 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// findHeartbeat holds a worker for one lease, and looks whether it sends requests meanwhile. It skips long leases.
+// findHeartbeat holds a worker for one lease, and looks whether it sends requests meanwhile. [suite.watchForRenewals] has the long leases.
 //
 // Those requests may only note the progress of the work. They renew the claim if a rival is still refused after the lease.
 func (s *suite) findHeartbeat(ctx context.Context) error {
@@ -31,14 +31,12 @@ func (s *suite) findHeartbeat(ctx context.Context) error {
 			return nil
 		}
 		timeout.Pause(ctx, s.times.lease/2)
-		if err := x.extend(ctx, plan.Step{Worker: 2, Verb: model.Deliver, Key: s.times.claim.key}); err != nil {
-			return err
-		}
-		if rival := x.lastDelivery(); rival.effectsSoFar() == 0 && !rival.did(model.WaitsForLock) {
+		renews, err := x.refusesRival(ctx)
+		if renews {
 			s.times.renewsClaim = true
 			s.Observe("a worker renews its claim during the work")
 		}
-		return nil
+		return err
 	})
 }
 

@@ -59,12 +59,17 @@ func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
 	return s.openLanes(ctx)
 }
 
-// openLanes returns more than one if nothing is known to connect two lanes.
-func (s *suite) openLanes(ctx context.Context) (int, error) {
+// mayUseLanes reports whether nothing is known to connect two lanes.
+func (s *suite) mayUseLanes() bool {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
 	sharesProcess := watchesProcess || s.clean.sharesLock || s.workers.isOneProcess
 	isShared := sharesProcess || !s.First.Data.Restores()
-	if isShared || !s.Allowed().Has(playscenes.ParallelNamespaces) || s.Config.Compared != nil {
+	return !isShared && s.Allowed().Has(playscenes.ParallelNamespaces) && s.Config.Compared == nil
+}
+
+// openLanes returns how many lanes the plans can take.
+func (s *suite) openLanes(ctx context.Context) (int, error) {
+	if !s.mayUseLanes() {
 		return 1, nil
 	}
 	if s.tryLanes(ctx, rig.MostLanes) {
@@ -107,55 +112,6 @@ func breaksJob(scene playscenes.Scene) bool {
 	return slices.ContainsFunc(scene.Plan.Steps, func(step plan.Step) bool { return step.Point == plan.InJob })
 }
 
-// waitsUnderWorker reports whether a scene has a long pause that passes in real time, because a worker stands still meanwhile.
-func (s *suite) waitsUnderWorker(scene playscenes.Scene) bool {
-	if scene.Random || !s.ages() || s.agesUnderWorker() {
-		return false
-	}
-	standsStill := false
-	for _, step := range scene.Plan.Steps {
-		if step.Fault == plan.Stall || step.Fault == plan.CutOff || step.Held > 0 {
-			standsStill = true
-		}
-		if standsStill && step.By > shortWait {
-			return step.By <= s.longestPause()
-		}
-	}
-	return false
-}
-
-// overlapWaits plays such scenes at once, each in a lane of its own. It leaves them out if an earlier one has the first finding.
-func (s *suite) overlapWaits(ctx context.Context, scenes []playscenes.Scene, earlier []playscenes.Outcome) ([]playscenes.Outcome, error) {
-	isFirstFinding := func(o playscenes.Outcome) bool { return o.Violated() && !o.Scene.FillsTable }
-	if slices.ContainsFunc(earlier, isFirstFinding) {
-		var leftOut []playscenes.Outcome
-		for _, scene := range scenes {
-			leftOut = append(leftOut, playscenes.Outcome{Scene: scene})
-		}
-		return leftOut, nil
-	}
-	for _, scene := range scenes {
-		if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
-			return nil, err
-		}
-	}
-	lanes, err := s.openLanes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if lanes == 1 {
-		return s.playInOneLane(ctx, scenes)
-	}
-	return playscenes.SideBySide(ctx, scenes, waitsAtOnce, func(scene playscenes.Scene) (*playscenes.Outcome, error) {
-		m := s.withIdleWorkers().with(playscenes.ParallelNamespaces)
-		m.prefersNewLane = true
-		return s.play(ctx, scene, m)
-	}, (*playscenes.Outcome).Violated)
-}
-
-// waitsAtOnce is about how many scenes have a stalled worker if the kit has to wait for its lease.
-const waitsAtOnce = 8
-
 // SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
 func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 	if !s.jobs.AreWaitedFor() {
@@ -181,13 +137,15 @@ func (s *suite) playSideBySide(ctx context.Context, scenes []playscenes.Scene, l
 
 // tryLanes handles a message in each of so many lanes at once. The server may have no room for them, or the code may choose its
 // database itself.
-func (s *suite) tryLanes(ctx context.Context, n int) (ok bool) {
-	m := s.quickly().with(playscenes.ParallelNamespaces)
+func (s *suite) tryLanes(ctx context.Context, n int) bool {
+	othersWork := func() bool { return n == 1 || s.tryLanes(ctx, n-1) }
+	return s.tryLane(ctx, s.quickly().with(playscenes.ParallelNamespaces), othersWork)
+}
+
+// tryLane handles a message, and calls othersWork while it has its lane.
+func (s *suite) tryLane(ctx context.Context, m mode, othersWork func() bool) (ok bool) {
 	err := s.execute(ctx, planOf(s.story("")), m, func(ctx context.Context, x *execution) error {
-		if !rig.KeepsToLanes(ctx) || !x.Lane.Data.Restores() {
-			return nil
-		}
-		if n != 1 && !s.tryLanes(ctx, n-1) { // this plan holds its lane meanwhile
+		if !rig.KeepsToLanes(ctx) || !x.Lane.Data.Restores() || !othersWork() {
 			return nil
 		}
 		right, err := x.compare(ctx)
@@ -201,9 +159,12 @@ func (s *suite) tryLanes(ctx context.Context, n int) (ok bool) {
 
 // enter waits until a plan can run. restores says that the data of its lane is due for a restore; the lane has no other plan then.
 func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, restores bool, leave func(), err error) {
-	if m.prefersNewLane {
-		if l, err := s.OpenLane(ctx); err == nil { // otherwise the server has no room, and the plan waits for a usual lane
-			return l, false, func() { s.CloseLane(l) }, nil
+	if m.lane != nil {
+		return m.lane, s.countPlan(m.lane, m), func() {}, nil
+	}
+	if slices.ContainsFunc(p.Steps, crashesServer) {
+		for _, task := range s.RunningInBackground() {
+			_ = task.Wait(ctx) // the plan that needs its outcome reports the error
 		}
 	}
 	if m.may(playscenes.ParallelNamespaces) {

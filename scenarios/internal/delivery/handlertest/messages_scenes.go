@@ -217,14 +217,26 @@ func (s *suite) lateFailures() []playscenes.Scene {
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
+	return append(scenes, s.lateRequests()...)
+}
+
+// lateRequests let the new owner crash after a request of the old one. A held request may end with its client's timeout, so the
+// old owner also stands still before it sends that request.
+func (s *suite) lateRequests() (scenes []playscenes.Scene) {
+	if s.Claimless || !s.ages() || !s.agesUnderWorker() {
+		return nil
+	}
+	lateScene := func(title, stall string) playscenes.Scene {
+		steps := fmt.Sprintf("w1 deliver k1 %s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", stall, s.longPause())
+		return newScene(title+", and the new owner crashed", steps).Showing(stands(1), begins(2).Later(s.times.lease), goesOn(1))
+	}
+	if s.clean.usualEffects > 0 {
+		scenes = append(scenes, lateScene("a worker stood still after its effect until its lease was over", "fault=stall point=after-effect"))
+	}
 	for i, r := range s.clean.requests {
-		if i == 0 || r.inTransaction || s.Claimless {
-			continue
-		}
-		if s.ages() && s.agesUnderWorker() {
-			scenes = append(scenes, newScene(fmt.Sprintf("a worker sent %q after its lease was over, and the new owner crashed", s.cleanPath().nameOfRequest(i)),
-				fmt.Sprintf("w1 deliver k1 held=%d%s; clock by=%v; w2 deliver k1 fault=stall point=before-effect; w1 continue; w2 crash", i+1, s.wordsOf(r), pause)).
-				Showing(stands(1), begins(2).Later(s.times.lease), goesOn(1)))
+		if i > 0 && !r.inTransaction {
+			title := fmt.Sprintf("a worker sent %q after its lease was over", s.cleanPath().nameOfRequest(i))
+			scenes = append(scenes, lateScene(title, fmt.Sprintf("held=%d%s", i+1, s.wordsOf(r))))
 		}
 	}
 	return scenes
@@ -297,18 +309,13 @@ func (s messageWorkload) throughOneHandler() []playscenes.Scene {
 		newScene("one handler received two messages at once", stalls+"; w2 deliver k2 process=shared; w1 continue"),
 		newScene("one handler had two messages, and the first effect failed", stalls+"; w2 deliver k2 process=shared; "+firstFails),
 	}
-	holdsLocks := slices.ContainsFunc(s.clean.requests, func(r request) bool { return r.leavesLocks })
-	canAgeClaim := s.ages() && s.agesUnderWorker() && !holdsLocks
-	leaseEndsQuickly := s.leaseIsShort() || canAgeClaim
-	if s.Claimless || !leaseEndsQuickly {
+	if s.Claimless {
 		return scenes
 	}
 	// If the process is the owner of a claim, a late delivery takes the claim of its successor for its own.
 	successor := "w2 deliver k1 process=shared fault=stall point=before-effect"
 	steps := fmt.Sprintf("%s; clock by=%v; %s; %s; w3 deliver k1; w2 continue", stalls, s.longPause(), successor, firstFails)
-	late := newScene("a worker failed after its lease was over, while its own process had the message again", steps)
-	late.MayLackPause = true
-	return append(scenes, late)
+	return append(scenes, newScene("a worker failed after its lease was over, while its own process had the message again", steps))
 }
 
 func (s messageWorkload) serverCrashes() []playscenes.Scene {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 )
 
 // mode says how a plan runs.
@@ -15,12 +16,13 @@ type mode struct {
 	jobPurpose jobs.Purpose
 
 	realTimeUpTo time.Duration // a shorter pause passes in real time, even if the data could be aged
+	waitsUpTo    time.Duration // a longer pause in real time ends the run with [errMustWait]; 0: none does
 	patience     time.Duration // for a refused message or an overdue job, beyond the usual few leases
 	extraWait    time.Duration // see instance.Group.ExtraWait
 
-	meeting *meeting // nil: the deliveries begin one after the other
+	meeting *meeting  // nil: the deliveries begin one after the other
+	lane    *rig.Lane // nil: the plan takes one of the lanes that the test keeps
 
-	prefersNewLane  bool // it mostly waits, so more such plans run at once than the test keeps lanes
 	takesStandby    bool // a new worker may have started before the plan
 	sparesJobWorker bool // a crash only cuts the web process off, and its job worker goes on
 	keepsNewWorkers bool // for the next plan, although this one may not reuse any
@@ -67,6 +69,11 @@ func (m mode) withIf(shortcuts playscenes.Shortcuts, holds bool) mode {
 }
 
 func (m mode) onNewWorkers() mode { return m.withIf(playscenes.ReusedWorkers, false) }
+
+func (m mode) in(l *rig.Lane) mode {
+	m.lane = l
+	return m
+}
 
 func (m mode) forPurpose(p purpose) mode {
 	m.purpose = p

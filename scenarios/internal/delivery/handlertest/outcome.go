@@ -150,8 +150,8 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	x.noteRequests()
 	allFired := x.noteFiredFaults()
 	lacksPause := x.omittedPause != "" && !scene.Random
-	if lacksPause && scene.MayLackPause {
-		x.RuleOut(transactionIsOpen)
+	if lacksPause && x.suite.times.isLeaseTooLong {
+		x.RuleOut(leaseIsTooLong)
 	}
 	o := x.Judge(scene, l, !allFired || x.hasSkippedStep, happened)
 	if x.hasEmptyResult() && !x.happened(1, model.Acknowledged) {
@@ -167,7 +167,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 			x.suite.QualifyIf(true, causes[0], "but the key can be blocked for its whole window")
 		}
 	}
-	if lacksPause && !scene.MayLackPause {
+	if lacksPause && !x.suite.times.isLeaseTooLong {
 		note.Doubt(&o.Report, note.OmittedPause, "a scene lacked "+x.omittedPause)
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)

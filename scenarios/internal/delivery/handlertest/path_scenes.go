@@ -110,7 +110,6 @@ func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes
 	scene.Situation = append(scene.Situation, shows...)
 	switch {
 	case f.Name == plan.Stall:
-		scene.MayLackPause = !p.isMainStall(at)
 		return scene.Unless("a stalled worker gives up before its lease ends", p.in(model.WorkerCrashed))
 	case f.Name == plan.Panic && s.survivesPanics():
 		scene.Demanded = p.isMain() && s.Config.RecoversPanics && !s.http.isMiddleware.Load()
@@ -139,29 +138,24 @@ func (s *suite) skips(p path, f rows.Fault, at playscenes.Place) bool {
 		return false
 	case f.At == rows.AtRequest && at.Number == 1: // the worker has no claim yet
 		return true
+	case p.holdsLocks(f.At, at) && at.Number <= s.requestsOfFirstTransaction(p) && !s.leaseIsShort():
+		return true
 	}
 	return s.Claimless || p.kind == ofDuplicate
 }
-
-const mustAwaitLease = "the kit would have to wait for the lease"
 
 func (s *suite) whyUnreachable(p path, f rows.Fault, at playscenes.Place) string {
 	if f.At == rows.AfterReply && !p.requests[at.Number-1].isOnKitsClient {
 		return "the code opens its own client"
 	}
-	if f.Name != plan.Stall || p.isMainStall(at) || s.leaseIsShort() {
+	if f.Name != plan.Stall || s.canAwaitLease() {
 		return ""
 	}
-	if !s.ages() || !s.agesUnderWorker() {
-		return mustAwaitLease
-	}
-	if p.holdsLocks(f.At, at) && !s.times.leaseIsInKeys {
-		return transactionIsOpen
+	if s.whyStallsWait(p.holdsLocks(f.At, at)) != "" {
+		return leaseIsTooLong
 	}
 	return ""
 }
-
-const transactionIsOpen = "an open transaction keeps the kit from ageing the lease"
 
 // holdsLocks is false at an effect, because only a run shows that.
 func (p path) holdsLocks(m rows.Moment, at playscenes.Place) bool {
@@ -172,6 +166,15 @@ func (p path) holdsLocks(m rows.Moment, at playscenes.Place) bool {
 		return at.Number > 1 && p.requests[at.Number-2].leavesLocks
 	}
 	return false
+}
+
+// requestsOfFirstTransaction counts the requests up to the first commit. The worker has no claim before that, so the end of a lease
+// there leads to the same state as one right after it.
+func (s *suite) requestsOfFirstTransaction(p path) int {
+	if len(s.MoreUpstreams) > 0 { // the claim may be on the other server
+		return 0
+	}
+	return 1 + slices.IndexFunc(p.requests, func(r request) bool { return !r.leavesLocks })
 }
 
 // longPause outlasts the lease.

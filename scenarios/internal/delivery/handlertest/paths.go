@@ -88,8 +88,7 @@ func (s *suite) branchesOf(clean path) (paths []path) {
 	if s.Upstream != "" && !s.workers.isOneProcess {
 		paths = append(paths, s.earlyDuplicateOf(clean))
 	}
-	if !s.ages() && !s.leaseIsShort() {
-		s.QualifyEachCause("not tried after a lease has ended, because the kit would have to wait for that")
+	if !s.ages() && !s.canAwaitLease() { // see [suite.askForShorterLease]
 		return paths
 	}
 	steps := fmt.Sprintf("w3 deliver k# fault=crash %s; clock by=%v; w1 deliver k#", s.times.claim.at, s.longPause())

@@ -75,9 +75,10 @@ func (sub subject) entryOf(s *suite) rig.Entry {
 func (sub subject) newSuite() *suite {
 	h, c := *sub.h, sub.c
 	s := &suite{
-		Rig:     rig.New(&h, c, plan.Handler),
-		found:   sub.found,
-		workers: consumerPool{inLane: map[*rig.Lane]*lane{}},
+		Rig:        rig.New(&h, c, plan.Handler),
+		found:      sub.found,
+		workers:    consumerPool{inLane: map[*rig.Lane]*lane{}},
+		background: backgroundRuns{runs: map[runKey]*backgroundRun{}},
 		times: calibration{
 			claim:           claimPlace{1, "point=before-effect"},
 			lease:           c.Lease,
@@ -202,5 +203,6 @@ func (s *suite) Learn(ctx context.Context, series *playscenes.Series) (*checker.
 	}
 	s.backends.isSetUp = true
 	series.InProcess = s.sendsNoRequests()
-	return nil, nil
+	s.askForShorterLease()
+	return nil, s.watchForRenewals(ctx)
 }

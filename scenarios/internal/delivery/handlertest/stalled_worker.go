@@ -24,13 +24,21 @@ func (s *suite) killsStalledWorkers() bool { return !s.Allowed().Has(playscenes.
 func (s *suite) SpareStalledWorkers() { s.Allow(playscenes.SkippedTimers) }
 
 // HoldEverywhere implements [playscenes.Holder].
-func (s *suite) HoldEverywhere(ctx context.Context) (survives bool, err error) {
-	s.Observe("a stalled worker gave up before its lease ended, so the kit ended each worker whose lease it aged")
-	s.placesWithoutTimeout, err = s.findPlacesWithoutTimeout(ctx)
-	if s.placesWithoutTimeout != nil {
-		s.Observe(fmt.Sprintf("a stalled worker did not give up at %q, so there it outlasted its lease", s.placesWithoutTimeout))
+func (s *suite) HoldEverywhere(ctx context.Context) func(context.Context) (bool, error) {
+	var places []string
+	await := s.startProbe(ctx, func(ctx context.Context, m mode) (err error) {
+		places, err = s.findPlacesWithoutTimeout(ctx, m)
+		return err
+	})
+	return func(ctx context.Context) (bool, error) {
+		s.Observe("a stalled worker gave up before its lease ended, so the kit ended each worker whose lease it aged")
+		if err := await(ctx); err != nil || places == nil {
+			return false, err
+		}
+		s.placesWithoutTimeout = places
+		s.Observe(fmt.Sprintf("a stalled worker did not give up at %q, so there it outlasted its lease", places))
+		return true, nil
 	}
-	return s.placesWithoutTimeout != nil, err
 }
 
 // stalls has one worker stand at each request and before the effect, each with a message of its own.
@@ -50,12 +58,12 @@ func (s messageWorkload) stalls() (plans []*plan.Plan) {
 }
 
 // findPlacesWithoutTimeout returns the places at which a stalled worker did not give up.
-func (s *suite) findPlacesWithoutTimeout(ctx context.Context) (survived []string, err error) {
+func (s *suite) findPlacesWithoutTimeout(ctx context.Context, m mode) (survived []string, err error) {
 	if s.Claimless { // only a job was stalled
 		return nil, nil
 	}
 	for _, p := range s.workload.stalls() {
-		err := s.execute(ctx, p, faithfully(), func(ctx context.Context, x *execution) error {
+		err := s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 			stalled := x.stalled(s.times.lease * 2)
 			before := x.placesOf(stalled)
 			x.hold(ctx, stalled, min(s.times.minLease, s.Config.RecoveryWithoutLease()))
@@ -111,6 +119,7 @@ func (x *execution) runTimers(ctx context.Context, by time.Duration) time.Durati
 	case x.control == playscenes.HoldsStalled:
 		x.hold(ctx, stalled, min(by, x.suite.Config.RecoveryWithoutLease()))
 		return max(by-time.Since(began), 0)
+	case !x.canAge() && by <= x.suite.longestPause(): // the timers run by themselves
 	case x.suite.killsStalledWorkers():
 		for _, d := range stalled {
 			if len(observe.Without(x.placesOf([]*delivery{d}), x.suite.placesWithoutTimeout)) > 0 {

@@ -41,11 +41,13 @@ type suite struct {
 	lookups              lookups
 	kinds                requestKinds
 	habits               habits
-	blocked              sync.Map // see instance.Group.Blocked
-	placesWithoutTimeout []string // places at which a stalled worker was seen not to time out
+	blocked              sync.Map                    // see instance.Group.Blocked
+	awaitWatch           func(context.Context) error // see [suite.watchForRenewals]
+	placesWithoutTimeout []string                    // places at which a stalled worker was seen not to time out
 
 	workers       consumerPool
 	backends      backendReuse
+	background    backgroundRuns
 	ageingFailure atomic.Pointer[string] // an error of the kit, after which plans wait in real time
 	coverage      coverage
 }
@@ -184,9 +186,9 @@ func (s *suite) execute(ctx context.Context, p *plan.Plan, m mode, then func(con
 // busyMachineDelay is how long a busy machine may hold up a server or a job.
 const busyMachineDelay = 2 * time.Second
 
-// play runs and judges a plan. A scene waits for a slow server or job, because it would miss its situation otherwise. But either may
-// also wait for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
-func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
+// playNow runs and judges a plan. A scene waits for a slow server or job, because it would miss its situation otherwise. But either
+// may also wait for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
+func (s *suite) playNow(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 		return nil, err
 	}
@@ -221,28 +223,15 @@ func (s *suite) playOnce(ctx context.Context, scene playscenes.Scene, m mode) (o
 	return o, neededExtraWait, err
 }
 
-// Play implements [playscenes.Player]. The plans that run alone come first, and those with a long wait last. After a slow violation
-// the rest of them is left out, because a stuck handler would make each of them wait.
+// Play implements [playscenes.Player]. The plans that run alone come first. After a slow violation the rest of them is left out,
+// because a stuck handler would make each of them wait.
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	if outcomes, err := s.playInLanes(ctx, scenes); outcomes != nil || err != nil {
 		return outcomes, err
 	}
-	long := slices.DeleteFunc(slices.Clone(scenes), func(scene playscenes.Scene) bool { return !s.waitsUnderWorker(scene) })
-	if len(long) < 2 || len(long) == len(scenes) {
-		return s.playInOneLane(ctx, scenes)
-	}
-	outcomes, err := s.playInOneLane(ctx, slices.DeleteFunc(slices.Clone(scenes), s.waitsUnderWorker))
-	if err != nil {
-		return nil, err
-	}
-	waited, err := s.overlapWaits(ctx, long, outcomes)
-	return append(outcomes, waited...), err
-}
-
-func (s *suite) playInOneLane(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	outcomes := make([]playscenes.Outcome, len(scenes))
 	play := func(i int, m mode) error {
-		o, err := s.play(ctx, scenes[i], m)
+		o, err := s.playUnlessItWaits(ctx, scenes[i], m)
 		activity.Of(ctx).CountScene()
 		if err == nil {
 			outcomes[i] = *o
@@ -261,7 +250,7 @@ func (s *suite) playInOneLane(ctx context.Context, scenes []playscenes.Scene) ([
 		switch {
 		case !m.isAlone():
 			parallel = append(parallel, i)
-		case hadSlowViolation:
+		case hadSlowViolation && !s.isInBackground(scenes[i], faithfully()):
 			outcomes[i] = playscenes.Outcome{Scene: scenes[i]}
 		default:
 			if err := play(i, m); err != nil {

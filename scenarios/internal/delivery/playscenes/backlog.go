@@ -60,7 +60,7 @@ func (s *Series) playLastScenes(ctx context.Context) (*Outcome, error) {
 			scenes[i].DrainsUntil = time.Now().Add(s.Config.Work().Budget)
 		}
 	}
-	outcomes, err := s.play(ctx, scenes)
+	outcomes, err := s.play(ctx, scenes, WaitsInPlace)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

@@ -47,6 +47,10 @@ func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*
 func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 	s := c.series
 	e := s.evidenceOf(c.first)
+	if c.first.isFaithful && !e.needsHeartbeat { // the other plans may have delayed a heartbeat
+		c.replay = c.first
+		e.reruns = []rerun{{kind: alone, result: resultOf(c.first)}}
+	}
 	for {
 		step := next(e)
 		s.examined |= step.cause &^ Aged // plans may still age the data while no worker is at work
@@ -124,13 +128,20 @@ func (c *confirmation) playAlone(ctx context.Context) (_ result, err error) {
 	if c.replay.Doubtful {
 		c.series.withdraw(c.first, note.BusyMachine, rerunsWereLate)
 	}
-	if c.replay.Violated() && !c.replay.IsProof() {
-		return timedOut, nil
+	return resultOf(c.replay), nil
+}
+
+func resultOf(o *Outcome) result {
+	if o.Violated() && !o.IsProof() {
+		return timedOut
 	}
-	return failedIf(c.replay.Violated()), nil
+	return failedIf(o.Violated())
 }
 
 func (c *confirmation) playPatiently(ctx context.Context) (_ result, err error) {
+	if c.series.goesPastSuspicion && c.series.startConfirming(ctx, c.replay) {
+		return notRun, suspectedTimeout{c.replay}
+	}
 	c.replay, err = c.series.withPatience(ctx, c.replay)
 	if err != nil {
 		return notRun, err
@@ -178,7 +189,7 @@ func (c *confirmation) playAllScenes(ctx context.Context) (result, error) {
 		return notRun, err
 	}
 	for _, batch := range append(batches, []Scene{c.first.Scene}) {
-		outcomes, err := c.series.play(ctx, batch)
+		outcomes, err := c.series.play(ctx, batch, WaitsInPlace)
 		if err != nil {
 			return notRun, err
 		}

@@ -79,7 +79,7 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		s.Begin()
 		s.Pauses.Note(now.Add(-2*time.Minute), time.Minute) // before the plan
 		s.Pauses.Note(now.Add(-time.Second), c.pause)
-		failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})
+		failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}}, WaitsInPlace)
 		got := checker.Pass
 		if failed != nil {
 			got = failed.Report.Verdict
@@ -194,7 +194,7 @@ func TestViolationInControlRunCounts(t *testing.T) {
 	stuck.Shortcuts = Parallel
 	s := &Series{Player: &worsening{fickle{failure: stuck, rounds: 2}}, Config: &config.Config{}, AtOnce: 2}
 	s.Begin()
-	failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}})
+	failed, err := s.playScenes(t.Context(), [][]Scene{{{Title: "one"}, {Title: "other"}}}, WaitsInPlace)
 	if err != nil || failed == nil || !failed.IsProof() {
 		t.Errorf("%+v, %v; want the doubled effect", failed, err)
 	}

@@ -123,17 +123,19 @@ func acksRightAfter(l *model.DeliveryLog, matches func(model.DeliveryEvent) bool
 // Holder is a [Player] that takes the shortcut [SkippedTimers]. If that is forbidden, the player kills a stalled worker before it
 // ages its lease away, as the worker's own timeout would.
 type Holder interface {
-	// HoldEverywhere stalls a worker at each place in real time, and reports whether it failed to time out at some of them.
-	// From then on, a worker that is stalled at such a place survives the end of its lease.
-	HoldEverywhere(context.Context) (survives bool, err error)
+	// HoldEverywhere begins to stall a worker at each place in real time. Its result reports whether the worker failed to time out
+	// at some of them. After that call, a worker that is stalled at such a place survives the end of its lease.
+	HoldEverywhere(context.Context) (survives func(context.Context) (bool, error))
 	// SpareStalledWorkers allows the shortcut again.
 	SpareStalledWorkers()
 }
 
 // controlStall decides about a violation in which a stalled worker has outlived an aged lease. In real time, that worker might
-// have timed out first. The control run holds it in real time, which is slow. So the test first looks for a violation that
-// needs no such worker.
+// have timed out first. The control run holds it in real time, and meanwhile the test looks for a violation that needs no such
+// worker.
 func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(checker.Report)) (checker.Report, error) {
+	holder := s.Player.(Holder)
+	s.startConfirming(ctx, stalled)
 	stallReport, err := s.finish(ctx, stalled) // shrink the plan while the shortcut is still allowed
 	if err != nil {
 		return checker.Report{}, err
@@ -147,12 +149,14 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 		}
 	}
 
+	otherStalls := s.startHoldingFurther(ctx)
+	survives := holder.HoldEverywhere(ctx)
 	s.Forbid(SkippedTimers)
 	reportWithoutShortcut, err := s.runAgain(ctx, found)
 	if err != nil || reportWithoutShortcut.Verdict == checker.Violated {
 		s.postpone(stalled)
 		s.forbidden &^= SkippedTimers
-		s.Player.(Holder).SpareStalledWorkers()
+		holder.SpareStalledWorkers()
 		return reportWithoutShortcut, err
 	}
 	if fails, err := failsInRealTime(); fails || err != nil {
@@ -160,16 +164,36 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	}
 
 	// The worker times out at the place of this plan, but it may lack a timeout at another place.
-	survives, err := s.Player.(Holder).HoldEverywhere(ctx)
-	if !survives || err != nil {
+	for _, other := range otherStalls {
+		fails, err := s.failsUnder(ctx, HoldsStalled, other, NoShortcuts)
+		if err != nil {
+			return reportWithoutShortcut, err
+		}
+		if fails {
+			holder.SpareStalledWorkers()
+			other.runsAlone = 1
+			return s.finish(ctx, other)
+		}
+	}
+	if atSomePlace, err := survives(ctx); !atSomePlace || err != nil {
 		return reportWithoutShortcut, err
 	}
 	return s.runAgain(ctx, found)
 }
 
+// startHoldingFurther returns the other scenes that have failed with a stalled worker, as far as their control runs have begun.
+func (s *Series) startHoldingFurther(ctx context.Context) (begun []*Outcome) {
+	for _, o := range s.furtherViolations {
+		if o.IsProof() && s.startConfirming(ctx, o) {
+			begun = append(begun, o)
+		}
+	}
+	return begun
+}
+
 // runAgain plays all plans once more, from the beginning.
 func (s *Series) runAgain(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
 	s.beginAgain()
-	failure, err := s.findFailure(ctx)
+	failure, err := s.findFailureOrWait(ctx)
 	return s.conclude(ctx, failure, err, found)
 }

@@ -34,16 +34,27 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 	if s.Config.Progress != nil {
 		s.Config.Progress(fmt.Sprintf("%s: found %s when %s; looking for further bugs", s.Name, f.Result, f.When))
 	}
+	return s.reportOfFindings(s.fillTable(ctx))
+}
+
+// fillTable plays all that is left, and returns a sentence that says how that has ended.
+func (s *Series) fillTable(ctx context.Context) (ending string) {
 	s.isGoingOn = true
 	s.postponesWaits = true
 	s.early = nil
-	ending := s.findFurther(ctx)
+	ending = s.findFurther(ctx)
 	s.postponeFurtherViolations()
+	s.startConfirmingPostponed(ctx)
+	if failure, err := s.playWaiting(ctx); err != nil {
+		ending = "The run could not go on: " + err.Error()
+	} else if failure != nil && failure.Violated() {
+		s.addFurther(ctx, failure)
+	}
 	s.confirmPostponed(ctx)
 	if s.skippedScene != "" {
 		ending += " The run has not tried what happens after " + s.skippedScene + ", because that is slow. It will after the fixes."
 	}
-	return s.reportOfFindings(ending)
+	return ending
 }
 
 // findFurther adds findings until no plan is left or the time is over. It returns a sentence that says which of them it was.

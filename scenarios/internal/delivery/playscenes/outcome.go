@@ -18,6 +18,8 @@ type Outcome struct {
 	Log    *model.DeliveryLog
 	Misuse error // of the kit by the code under test
 	Report checker.Report
+	// IsWaiting says that the plan has come to a long wait, and has no log yet; see [OnWait].
+	IsWaiting bool
 	// Doubtful says that the plan may have passed only because the machine was slow.
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.
@@ -47,6 +49,7 @@ type Outcome struct {
 	isUnconfirmed    bool // a lost or doubled effect did not recur, maybe because it needs an order that only the search can force
 	runsAlone        int  // how many runs alone it took to fail again; 0: it did not
 	hasAskedForLines bool // see [callsite.Record]
+	isFaithful       bool // see [Outcome.MarkFaithful]
 	began, ended     time.Time
 	hiddenVerdict    string // see [Series.hideIfKnown]
 	sent             callsite.Requests

@@ -83,7 +83,11 @@ func (o *Outcome) needsNumbers() bool {
 }
 
 // play is [Series.Play], unless plans have to run one at a time.
-func (s *Series) play(ctx context.Context, scenes []Scene) (outcomes []Outcome, err error) {
+func (s *Series) play(ctx context.Context, scenes []Scene, onWait OnWait) (outcomes []Outcome, err error) {
+	scenes = slices.Clone(scenes)
+	for i := range scenes {
+		scenes[i].OnWait = onWait
+	}
 	size := max(len(scenes), 1)
 	if s.runsOneAtATime() {
 		size = 1
@@ -91,6 +95,7 @@ func (s *Series) play(ctx context.Context, scenes []Scene) (outcomes []Outcome, 
 	for group := range slices.Chunk(scenes, size) {
 		played, err := s.Play(ctx, group)
 		for i := range played {
+			played[i].Scene.OnWait = WaitsInPlace
 			played[i].Shortcuts &^= Parallel.If(s.runsOneAtATime())
 		}
 		outcomes = append(outcomes, played...)

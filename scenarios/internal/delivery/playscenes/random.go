@@ -115,6 +115,10 @@ func (s *Series) plansLacking() int {
 // more, because it is confirmed alone.
 func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, error) {
 	ended := make(chan played)
+	onWait := IsDropped
+	if s.Config.Plans > 0 || s.Config.Duration > 0 {
+		onWait = WaitsInPlace
+	}
 	running := 0
 	atOnce := max(s.AtOnce, d.lanes)
 	if s.runsOneAtATime() || s.forbidden.Has(ParallelNamespaces) {
@@ -129,7 +133,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		running++
 		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*atOnce):], scene)
 		go func() {
-			outcomes, playErr := s.play(ctx, []Scene{scene})
+			outcomes, playErr := s.play(ctx, []Scene{scene}, onWait)
 			ended <- played{outcomes, playErr}
 		}()
 	}
@@ -142,7 +146,13 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		group := <-ended
 		running--
 		err = errors.Join(err, group.err)
-		pending = append(pending, group.outcomes...)
+		for _, o := range group.outcomes {
+			if o.IsWaiting {
+				s.droppedPlans++
+			} else {
+				pending = append(pending, o)
+			}
+		}
 		if err != nil || slices.ContainsFunc(pending, func(o Outcome) bool { return o.Violated() || o.isLeftOut() }) {
 			continue
 		}

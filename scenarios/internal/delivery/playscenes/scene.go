@@ -37,15 +37,13 @@ type Scene struct {
 	moment      rows.Moment
 	unreachable string // why the kit cannot play the scene; empty: it can
 
-	// MayLackPause says that a pause which the kit has to leave out rules the scene out, and leaves no doubt.
-	MayLackPause bool
-
 	NeedsOneFault bool // its faults wait at several messages, and one is enough
 
 	IsSlow bool // a run that has failed already leaves it out
 
 	FillsTable bool // the test has a finding already, so a violation does not end the scene's batch
 
+	OnWait      OnWait
 	Control     Control
 	DrainsUntil time.Time // see [Scene.IsOverdue]
 

@@ -122,6 +122,9 @@ type Series struct {
 	waitReason        string            // what it waits for
 	searchTime        time.Duration     // by the search of schedules
 	skippedRandom     bool              // random plans were left out, because each would take too long
+	droppedPlans      int               // random plans that came to a long wait
+	waiting           []Scene           // see [WaitsInBackground]
+	goesPastSuspicion bool              // see [Series.runPastSuspicion]
 	forbidden         Shortcuts         // after a plan had failed with them
 	examined          Shortcuts         // see [violation]
 	doubtful          int               // the number of random plans with [Outcome.Doubtful]
@@ -148,7 +151,15 @@ type Series struct {
 
 // Run plays all plans, and reports what they have shown. found receives the report of the first violation before its plan shrinks.
 func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
+	s.goesPastSuspicion = !s.Config.StopsAtFirst && !s.Config.LeavesTableOpen && !s.Config.FailFast
 	r, err := s.runToFirstFinding(ctx, found)
+	s.goesPastSuspicion = false
+	if suspicion, isSuspected := errors.AsType[suspectedTimeout](err); isSuspected {
+		if r, isRed := s.runPastSuspicion(ctx, suspicion.Outcome, found); isRed {
+			return r, nil
+		}
+		r, err = s.runToFirstFinding(ctx, found)
+	}
 	if err != nil || r.Verdict != checker.Violated {
 		return r, err
 	}
@@ -156,15 +167,24 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 }
 
 func (s *Series) runToFirstFinding(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
-	failure, err := s.findFailure(ctx)
+	failure, err := s.findFailureOrWait(ctx)
 	if failure == nil && err == nil {
 		failure, err = s.playLastScenes(ctx)
 	}
 	isViolated := err == nil && failure != nil && failure.Violated()
 	if isViolated && failure.Shortcuts.Has(SkippedTimers) {
+		s.goesPastSuspicion = false
 		return s.controlStall(ctx, failure, found)
 	}
 	return s.conclude(ctx, failure, err, found)
+}
+
+// findFailureOrWait is [Series.findFailure] with the scenes that wait in the background.
+func (s *Series) findFailureOrWait(ctx context.Context) (*Outcome, error) {
+	if failure, err := s.findFailure(ctx); failure != nil || err != nil {
+		return failure, err
+	}
+	return s.playWaiting(ctx)
 }
 
 // findFailure plays the scenes, the schedules, and then random plans for a part of the budget. Each of these stages confirms
@@ -195,7 +215,7 @@ func (s *Series) playAllScenes(ctx context.Context) (*Outcome, error) {
 	if err != nil {
 		return nil, noScenes{err}
 	}
-	failure, err := s.playScenes(ctx, batches)
+	failure, err := s.playScenes(ctx, batches, WaitsInBackground)
 	if failure == nil && err == nil {
 		failure, err = s.playLateScenes(ctx)
 	}
@@ -288,7 +308,7 @@ func (s *Series) playLateScenes(ctx context.Context) (*Outcome, error) {
 	for _, scene := range late {
 		s.report.Scope.HandWritten = AppendNew(s.report.Scope.HandWritten, scene.Title)
 	}
-	return s.playScenes(ctx, [][]Scene{late})
+	return s.playScenes(ctx, [][]Scene{late}, WaitsInBackground)
 }
 
 func (s *Series) chosen(scenes []Scene) []Scene {
@@ -298,7 +318,10 @@ func (s *Series) chosen(scenes []Scene) []Scene {
 
 // RunScenes plays the scenes only.
 func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
-	failed, err := s.playScenes(ctx, s.Scenes())
+	failed, err := s.playScenes(ctx, s.Scenes(), WaitsInBackground)
+	if failed == nil && err == nil {
+		failed, err = s.playWaiting(ctx)
+	}
 	if failed == nil || err != nil {
 		return s.pass(), err
 	}
@@ -307,9 +330,9 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 
 // playScenes plays scenes in batches, and returns the one that shows the mistake best. Those without a fault come first: they take
 // no time, and find most mistakes. The others run side by side.
-func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed *Outcome, err error) {
+func (s *Series) playScenes(ctx context.Context, batches [][]Scene, onWait OnWait) (unconfirmed *Outcome, err error) {
 	for _, batch := range batches {
-		failed, err := s.playBatch(ctx, s.withoutSlowScenes(batch))
+		failed, err := s.playBatch(ctx, s.withoutSlowScenes(batch), onWait)
 		switch {
 		case err != nil:
 			return failed, err
@@ -324,12 +347,14 @@ func (s *Series) playScenes(ctx context.Context, batches [][]Scene) (unconfirmed
 }
 
 // playBatch plays scenes side by side, and then gives further runs to those that have proved nothing. It returns the first failure.
-func (s *Series) playBatch(ctx context.Context, batch []Scene) (*Outcome, error) {
+func (s *Series) playBatch(ctx context.Context, batch []Scene, onWait OnWait) (*Outcome, error) {
 	activity.Of(ctx).EnterScenes(fmt.Sprintf("trying faults, %d passed", len(s.report.HandWritten)), len(batch))
-	outcomes, err := s.play(ctx, batch)
+	outcomes, err := s.play(ctx, batch, onWait)
 	if err != nil {
 		return nil, err
 	}
+	outcomes = s.setWaitingAside(outcomes)
+	s.startConfirmingPostponed(ctx)
 	if failed, err := s.firstConfirmed(ctx, outcomes); failed != nil || err != nil {
 		return failed, err
 	}
@@ -337,7 +362,7 @@ func (s *Series) playBatch(ctx context.Context, batch []Scene) (*Outcome, error)
 		return failed, err
 	}
 	if others := otherWays(outcomes); len(others) > 0 {
-		if failed, err := s.playScenes(ctx, [][]Scene{others}); failed != nil || err != nil {
+		if failed, err := s.playScenes(ctx, [][]Scene{others}, onWait); failed != nil || err != nil {
 			return failed, err
 		}
 	}

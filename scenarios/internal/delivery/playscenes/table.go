@@ -122,6 +122,7 @@ func (s *Series) causesInDoubt(r *checker.Report) map[model.Cause]bool {
 		note.UsersAlike:        rows.ReusedKey,
 		note.DroppedEffect:     model.FailedWork,
 		note.SlowSweeper:       model.CrashedWorker,
+		note.LongLease:         model.ExpiredLease,
 		note.OmittedPause:      model.ExpiredLease,
 	}
 	isInDoubt := map[model.Cause]bool{anyCause: r.Verdict == checker.Inconclusive && len(s.findings) == 0}

@@ -33,6 +33,8 @@ func (s *Series) beginAgain() {
 	s.furtherViolations = nil
 	s.removeFindings(func(f finding) bool { return f.postponed != nil }) // their plans run again
 	s.excused = nil
+	s.waiting = nil
+	s.droppedPlans = 0
 	s.passedEarly = nil
 	s.hasSearched = false
 	s.searchTime, s.doubtful = 0, 0
@@ -187,6 +189,9 @@ func (s *Series) pass() checker.Report {
 	s.listMissed(&r)
 	if s.skippedRandom {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("no random plans ran, because they would wait until %s; set Plans or Duration to run some", s.waitReason))
+	}
+	if s.droppedPlans > 0 {
+		r.Gaps = append(r.Gaps, fmt.Sprintf("%d random plans that would wait for a lease in real time; set Plans or Duration to run such plans", s.droppedPlans))
 	}
 	if s.doubtful > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf("%d random plans in their planned order: they took longer than the lease, so a second effect in them proves nothing", s.doubtful))

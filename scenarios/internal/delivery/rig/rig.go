@@ -56,6 +56,7 @@ type Rig struct {
 	pauses       atomic.Pointer[intime.Pauses] // nil during the set-up
 	hasProcesses atomic.Bool
 	recovery     recovery
+	background   background
 
 	meter *activity.Meter
 	tier  plan.Tier

@@ -39,6 +39,7 @@ const (
 	HiddenTotal       Kind = "hidden total"
 	IncompleteSetUp   Kind = "incomplete set-up"
 	Login             Kind = "login"
+	LongLease         Kind = "long lease"
 	MaskedChange      Kind = "masked change"
 	MissingKey        Kind = "missing key"
 	NotDurable        Kind = "not durable"
