@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -32,7 +33,8 @@ func announcing(name string, c *config.Config, found func(checker.Report)) func(
 	}
 }
 
-// addProgress counts the starts in the report. If the deadline has ended the run, the error says how far it had come.
+// addProgress counts the starts in the report. If the deadline has ended the run, the error says how far it had come, and
+// what has taken the time.
 func addProgress(ctx context.Context, meter *activity.Meter, r *checker.Report, err error) error {
 	if n := meter.Starts(); n > 0 {
 		r.Observed = append(r.Observed, fmt.Sprint("process starts: ", n))
@@ -40,5 +42,12 @@ func addProgress(ctx context.Context, meter *activity.Meter, r *checker.Report, 
 	if err == nil || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return err
 	}
-	return fmt.Errorf("the deadline ended the run (%s), so raise go test's -timeout: %w", meter, err)
+	var soFar strings.Builder
+	if len(r.Table) > 0 && r.Verdict != checker.Violated { // a failure has its table anyway
+		soFar.WriteString("\nThe table so far:\n  " + strings.Join(r.Table.Lines(), "\n  "))
+	}
+	if phases := meter.LongPhases(); len(phases) > 0 {
+		soFar.WriteString("\nThe time went into:\n" + strings.Join(phases, "\n"))
+	}
+	return fmt.Errorf("the deadline ended the run (%s), so raise go test's -timeout: %w%s", meter, err, soFar.String())
 }

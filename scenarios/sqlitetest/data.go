@@ -88,18 +88,18 @@ func (all *files) checksums(ctx context.Context, namespace string) (map[string]s
 	names, err := f.tableNames(ctx)
 	sums := map[string]string{}
 	for _, name := range names {
-		inserts, err := f.dump(ctx, name)
+		lines, err := f.dump(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		slices.Sort(inserts)
-		sums[name] = fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(inserts, ""))))
+		slices.Sort(lines)
+		sums[name] = fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(lines, ""))))
 	}
 	return sums, err
 }
 
-// dump returns an INSERT for each row. SQLite spells the values, because a driver would change the form of a time.
-func (f *file) dump(ctx context.Context, table string) (inserts []string, err error) {
+// dump returns a line for each row. SQLite spells the values, because a driver would change the form of a time.
+func (f *file) dump(ctx context.Context, table string) (lines []string, err error) {
 	columns, err := readTable(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
 	if err != nil {
 		return nil, err
@@ -111,9 +111,25 @@ func (f *file) dump(ctx context.Context, table string) (inserts []string, err er
 	}
 	rows, err := readRows(ctx, f.own, "SELECT "+strings.Join(literals, ", ")+" FROM "+quote(table))
 	for _, row := range rows {
-		inserts = append(inserts, "INSERT INTO "+quote(table)+" VALUES ("+strings.Join(row, ", ")+");")
+		lines = append(lines, strings.Join(row, ", ")+"\n")
 	}
-	return inserts, err
+	return lines, err
+}
+
+// copyTable copies the rows into a temporary table, which only the kit's connection sees. It returns the script that restores them.
+func (f *file) copyTable(ctx context.Context, table string) (refill string, err error) {
+	columns, err := readTable(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
+	if err != nil {
+		return "", err
+	}
+	var values []string
+	for _, column := range slices.Concat(columns.Values...) {
+		values = append(values, "+"+quote(column)) // the plus drops the affinity, so the copy converts no value
+	}
+	saved := "temp." + quote("effectonce_saved_"+table)
+	script := fmt.Sprintf("DROP TABLE IF EXISTS %s; CREATE TABLE %[1]s AS SELECT %s FROM %s", saved, strings.Join(values, ", "), quote(table))
+	_, err = f.own.ExecContext(ctx, script)
+	return fmt.Sprintf("DELETE FROM %s; INSERT INTO %[1]s SELECT * FROM %s;", quote(table), saved), err
 }
 
 func (all *files) save(ctx context.Context, namespace string) (restore func(context.Context) error, err error) {
@@ -124,11 +140,11 @@ func (all *files) save(ctx context.Context, namespace string) (restore func(cont
 	}
 	var refill strings.Builder
 	for _, name := range append(names, effectsTable) {
-		inserts, err := f.dump(ctx, name)
+		script, err := f.copyTable(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		refill.WriteString("DELETE FROM " + quote(name) + ";" + strings.Join(inserts, ""))
+		refill.WriteString(script)
 	}
 	return func(ctx context.Context) error {
 		if err := f.readLayout(ctx); err != nil {

@@ -24,6 +24,7 @@ type calibration struct {
 	lease         time.Duration // a claim has ended by then
 	minLease      time.Duration // a claim lasts at least so long
 	window        time.Duration // after it a message may have its effect again; 0: never
+	recordsLast   time.Duration // the measured window, whatever the test states; 0: unknown
 	lateScene     lateScene     // with which the kit has measured that
 	hasHeartbeat  bool          // a worker that stands still sends requests
 	renewsClaim   bool          // those requests keep a rival out, although the test does not say so
@@ -220,7 +221,9 @@ func (s *suite) measureLease(ctx context.Context) error {
 	if s.Claimless {
 		return nil
 	}
-	s.dropLeaseThatFillsWindow()
+	if s.Config.LeaseIsKnown && s.fillsWindow(s.times.lease) {
+		s.dropStatedLease()
+	}
 	var short time.Duration
 	if s.times.lease <= config.HandlerLease {
 		short = s.times.lease * 6 / 5
@@ -230,10 +233,11 @@ func (s *suite) measureLease(ctx context.Context) error {
 		s.times.whyNotAgeable = string(why)
 		return nil
 	}
-	if found.Most > observe.LongestLease && found.Least > s.longPause() {
+	isNoLease := found.Most > observe.LongestLease || s.fillsWindow(found.Least)
+	if isNoLease && found.Least > s.longPause() {
 		s.LeaveUntried(model.ExpiredLease, "a claim lasts for more than "+observe.Short(found.Least)+", so no other worker took over")
 	}
-	if !s.Config.LeaseIsKnown && found.Most > 0 && found.Most <= observe.LongestLease {
+	if !s.Config.LeaseIsKnown && found.Most > 0 && !isNoLease {
 		s.times.lease = found.Most
 		if found.Least > time.Second { // a lease of one whole second can end at any moment
 			s.times.minLease = found.Least
@@ -242,14 +246,15 @@ func (s *suite) measureLease(ctx context.Context) error {
 	return err
 }
 
-// dropLeaseThatFillsWindow ignores a stated lease of hours if records last no longer. Such a claim blocks its message for the whole
-// dedup window. To let it end would hide that, and would blame a duplicate that comes after the window.
-func (s *suite) dropLeaseThatFillsWindow() {
+// fillsWindow reports whether a wait lasts as long as the records do. A claim of that length is no lease: it blocks its message for
+// the whole dedup window. To let it end would hide that, and would blame a duplicate that comes after the window. A window that is
+// shorter than the kit's patience blocks nothing for long, and its duplicate is the harm.
+func (s *suite) fillsWindow(wait time.Duration) bool {
+	return s.times.recordsLast > longestWait && wait >= s.times.recordsLast
+}
+
+func (s *suite) dropStatedLease() {
 	c := s.Config
-	fillsWindow := s.times.lease > observe.LongestLease && 0 < s.times.window && s.times.window <= s.times.lease
-	if !fillsWindow || c.RedeliveryWindow > 0 || c.MayRepeat { // the options allow that duplicate
-		return
-	}
 	s.Observe(fmt.Sprintf("lease: none, because the stated one of %s lasts for the whole dedup window", observe.Short(s.times.lease)))
 	c.LeaseIsKnown = false
 	c.Lease = config.HandlerLease
@@ -326,6 +331,7 @@ func (s *suite) learnWindow(ctx context.Context, late lateScene, measure func(co
 	}
 	if err == nil && found.Most > 0 {
 		s.times.window = max(found.Least*9/10, 1)
+		s.times.recordsLast = found.Least
 	}
 	return s.TellWindow(found, err)
 }

@@ -220,9 +220,6 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 		if err := x.awaitRest(ctx); err != nil || d.did(model.Acknowledged) {
 			return err
 		}
-		if window := x.suite.times.window; window > 0 && waited >= window {
-			x.wasBlockedForWindow = true
-		}
 		if len(waits) == 0 || d.gaveUp || x.hasStuckDelivery {
 			d.log(model.GivenUp, "")
 			return nil
@@ -274,10 +271,13 @@ func (x *execution) redeliveryPauses(key int) []time.Duration {
 	ageingEndsClaim := x.canAge() && !isRenewed
 	mayWaitLonger := !s.Config.LeaseIsKnown && x.patience == 0
 	if ageingEndsClaim && mayWaitLonger && !x.Plan.IsFaultless() {
-		if rest := s.times.window - redeliveries*wait; rest > 0 && s.times.window < observe.LongestLease {
-			waits = append(waits, rest) // to tell a lease from the end of the record
+		backOff := observe.LongestLease // one in the data may be longer than the lease
+		if s.fillsWindow(backOff) {
+			backOff = s.times.recordsLast*9/10 - redeliveries*wait
 		}
-		waits = append(waits, observe.LongestLease) // a back-off in the data may be longer than the lease
+		if backOff > 0 {
+			waits = append(waits, backOff)
+		}
 	}
 	return waits
 }

@@ -32,7 +32,6 @@ type execution struct {
 
 	hasUnusualKeys       bool          // see [model.UnusualKey]
 	hasStuckDelivery     bool          // a delivery has not returned, even after its context ended
-	wasBlockedForWindow  bool          // a message was still refused at the end of the dedup window
 	hasSkippedStep       bool          // a step could not be taken
 	omittedPause         string        // describes a pause that the kit left out; empty: there is none
 	plannedPause         time.Duration // the sum of the clock steps

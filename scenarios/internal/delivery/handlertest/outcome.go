@@ -162,11 +162,6 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	} else {
 		x.checkFirstOnlyEffects(happened)
 	}
-	if x.wasBlockedForWindow && o.Report.Verdict == checker.Pass {
-		if causes := checker.CausesIn(l); len(causes) == 1 {
-			x.suite.QualifyIf(true, causes[0], "but the key can be blocked for its whole window")
-		}
-	}
 	if lacksPause && !x.suite.times.isLeaseTooLong {
 		note.Doubt(&o.Report, note.OmittedPause, "a scene lacked "+x.omittedPause)
 	}

@@ -42,6 +42,9 @@ func (s *Series) fillTable(ctx context.Context) (ending string) {
 	s.isGoingOn = true
 	s.postponesWaits = true
 	s.early = nil
+	if slices.ContainsFunc(s.furtherViolations, func(o *Outcome) bool { return o.isFaithful }) { // their scenes would wait again
+		s.postponeFurtherViolations()
+	}
 	ending = s.findFurther(ctx)
 	s.postponeFurtherViolations()
 	s.startConfirmingPostponed(ctx)

@@ -348,7 +348,11 @@ func (s *Series) playScenes(ctx context.Context, batches [][]Scene, onWait OnWai
 
 // playBatch plays scenes side by side, and then gives further runs to those that have proved nothing. It returns the first failure.
 func (s *Series) playBatch(ctx context.Context, batch []Scene, onWait OnWait) (*Outcome, error) {
-	activity.Of(ctx).EnterScenes(fmt.Sprintf("trying faults, %d passed", len(s.report.HandWritten)), len(batch))
+	phase := fmt.Sprintf("trying faults, %d passed", len(s.report.HandWritten))
+	if onWait == WaitsInPlace {
+		phase = "awaiting the scenes with a pause in real time"
+	}
+	activity.Of(ctx).EnterScenes(phase, len(batch))
 	outcomes, err := s.play(ctx, batch, onWait)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
 
@@ -81,6 +82,7 @@ func (s *Series) confirmPostponed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, postponedTimeout)
 	defer cancel()
 	s.postponesWaits = false
+	activity.Of(ctx).Enter("confirming what needs a wait")
 	for ctx.Err() == nil {
 		open := slices.DeleteFunc(slices.Clone(s.knownFindings()), func(f finding) bool { return f.postponed == nil })
 		if len(open) == 0 {

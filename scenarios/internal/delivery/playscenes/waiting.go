@@ -2,11 +2,9 @@ package playscenes
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 )
 
 // A test takes its longest wait in real time, and not the sum of its waits. So the player begins each long wait in the background,
@@ -70,7 +68,6 @@ func (s *Series) playWaiting(ctx context.Context) (*Outcome, error) {
 	if len(waiting) == 0 {
 		return nil, nil
 	}
-	defer activity.Of(ctx).Wait(fmt.Sprintf("%d scenes have had their pauses in real time", len(waiting)))()
 	return s.playScenes(ctx, [][]Scene{waiting}, WaitsInPlace)
 }
 

@@ -2,8 +2,10 @@
 package activity
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +18,9 @@ type Meter struct {
 
 	mu        sync.Mutex
 	phase     string
-	played    int // of the phase's scenes
+	entered   time.Time                // the phase
+	spent     map[string]time.Duration // in the earlier phases, by their names up to a comma
+	played    int                      // of the phase's scenes
 	scenes    int
 	waits     []*wait // the oldest first
 	runs      int
@@ -35,7 +39,7 @@ type meterKey struct{}
 
 // New begins to follow a run.
 func New(ctx context.Context) (context.Context, *Meter) {
-	m := &Meter{began: time.Now(), phase: "setting up"}
+	m := &Meter{began: time.Now(), entered: time.Now(), phase: "setting up"}
 	return context.WithValue(ctx, meterKey{}, m), m
 }
 
@@ -54,9 +58,34 @@ func (m *Meter) Enter(phase string) { m.EnterScenes(phase, 0) }
 func (m *Meter) EnterScenes(phase string, scenes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.spent = m.spentSoFar()
+	m.entered = time.Now()
 	m.phase = phase
 	m.played = 0
 	m.scenes = scenes
+}
+
+// spentSoFar includes the current phase. The caller holds mu.
+func (m *Meter) spentSoFar() map[string]time.Duration {
+	name, _, _ := strings.Cut(m.phase, ",")
+	spent := map[string]time.Duration{}
+	maps.Copy(spent, m.spent)
+	spent[name] += time.Since(m.entered)
+	return spent
+}
+
+// LongPhases lists the phases that have taken a second or more, the longest first.
+func (m *Meter) LongPhases() (lines []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	spent := m.spentSoFar()
+	longestFirst := func(a, b string) int { return cmp.Compare(spent[b], spent[a]) }
+	for _, name := range slices.SortedFunc(maps.Keys(spent), longestFirst) {
+		if spent[name] >= time.Second {
+			lines = append(lines, fmt.Sprintf("%6v  %s", spent[name].Round(time.Second), name))
+		}
+	}
+	return lines
 }
 
 // CountScene counts a scene of the phase. Those that run again after the last one do not count.

@@ -12,8 +12,15 @@ import (
 // FailingShortfalls returns those that keep a test from passing. An open question always does. Missing work does so only if the
 // test demands all of it.
 func FailingShortfalls(r *checker.Report, c *config.Config) []checker.Shortfall {
-	if c.AllowsPartial || c.Plan != "" { // a replay is about one plan
+	if c.AllowsPartial || (c.Plan != "" && !r.OfHandler()) {
 		return nil
+	}
+	if c.Plan != "" { // a replay is about one plan, so it lacks no work
+		var questions []checker.Shortfall
+		for _, doubt := range r.Doubts {
+			questions = append(questions, checker.Shortfall{What: doubt})
+		}
+		return questions
 	}
 	demandsAllWork := c.Complete && c.Shard.Of == 0 // the gate judges the sum of the shards
 	return slices.DeleteFunc(slices.Clone(r.Shortfalls), func(s checker.Shortfall) bool {
