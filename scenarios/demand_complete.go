@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
@@ -20,6 +21,9 @@ func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		note.Add(r, note.Cause, note.Add(r, note.Deadline, "the run ended at its deadline, so raise go test's -timeout"))
+		if phases := activity.Of(ctx).LongPhases(); len(phases) > 0 {
+			note.Add(r, note.Cause, "its time went into "+strings.Join(phases, ", "))
+		}
 	case c.CutsWork() && c.Complete: // otherwise the budget can be the cause, too
 		note.Add(r, note.Cause, "Only, Without or Classes cut the work")
 	}

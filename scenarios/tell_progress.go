@@ -47,7 +47,7 @@ func addProgress(ctx context.Context, meter *activity.Meter, r *checker.Report, 
 		soFar.WriteString("\nThe table so far:\n  " + strings.Join(r.Table.Lines(), "\n  "))
 	}
 	if phases := meter.LongPhases(); len(phases) > 0 {
-		soFar.WriteString("\nThe time went into:\n" + strings.Join(phases, "\n"))
+		soFar.WriteString("\nThe time went into " + strings.Join(phases, ", ") + ".")
 	}
 	return fmt.Errorf("the deadline ended the run (%s), so raise go test's -timeout: %w%s", meter, err, soFar.String())
 }

@@ -74,5 +74,12 @@ func exceptions() []exception {
 		hidesRefusal("TestMemory", "memory_test.go"),
 		hidesRefusal("TestOwnClock", "clock_test.go"),
 		hidesRefusal("TestLease", "lease_test.go"),
+		{
+			program: "wrapper", test: "TestDo", failure: "DOUBLED when .*a worker outlasts its lease", row: "Your code acknowledges a message although",
+			file: "wrapper_test.go", before: "return rdb.Eval(afterwards, saveDone, []string{key}, token).Err()",
+			after: `saved, err := rdb.Eval(afterwards, saveDone, []string{key}, token).Result()
+				if err == nil && saved != "OK" { return ErrHeld }
+				return err`,
+		},
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // readSchema tries the schema once, and finds the pragmas that stay with the connection on which it runs.
 func (all *files) readSchema(ctx context.Context, text string) error {
-	const mostMiB = 64 // its tokens take many times the memory of its text
+	const mostMiB = 16 // the kit restores its rows after each plan, and a test of so many takes a minute
 	if len(text) > mostMiB<<20 {
 		return fmt.Errorf("the schema has %d MiB, and at most %d are possible; leave out the rows of a dump", len(text)>>20, mostMiB)
 	}

@@ -93,6 +93,9 @@ func adviseOnBlockingWrite(earlier []trace, refused trace) Advice {
 		case hasFailed && write.At > fault.At:
 			return Shows("After an error, %s stored the failure, which refuses each later delivery.", write.QuotedRequest()).
 				So("Store only a final result. After an error that may pass, release the claim, or let the next delivery take it over.").At(write)
+		case setsTTL(&write) && t.Has(model.WorkerCrashed): // no heartbeat outlives its process
+			return Shows("The key of %s outlived its delivery, and refuses the message until it expires.", write.QuotedRequest()).
+				So("Give the claim a lease that is much shorter than the TTL of a finished message.").At(write)
 		case setsTTL(&write):
 			return Shows("The key of %s has an expiry, and still refuses the message. Either a heartbeat has outlived its delivery, "+
 				"or the lease is longer than the kit's wait (scenarios.HandlerLease).", write.QuotedRequest()).At(write)

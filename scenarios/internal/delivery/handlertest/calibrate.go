@@ -236,6 +236,9 @@ func (s *suite) measureLease(ctx context.Context) error {
 	isNoLease := found.Most > observe.LongestLease || s.fillsWindow(found.Least)
 	if isNoLease && found.Least > s.longPause() {
 		s.LeaveUntried(model.ExpiredLease, "a claim lasts for more than "+observe.Short(found.Least)+", so no other worker took over")
+		if s.Config.Progress != nil {
+			s.Config.Progress(fmt.Sprintf("%s: the claim of a crashed worker lasts for %s, which is no lease", s.Name, found))
+		}
 	}
 	if !s.Config.LeaseIsKnown && found.Most > 0 && !isNoLease {
 		s.times.lease = found.Most

@@ -16,7 +16,7 @@ import (
 // awaitSkippedAcks gives a skipped message a new consumer, the recovery time, one more message after it, and an orderly stop.
 func (x *execution) awaitSkippedAcks(ctx context.Context) error {
 	skipped := rig.Locked(&x.Mu, x.skippedMessages)
-	if skipped == nil {
+	if skipped == nil || x.learns != nil { // a run that learns a path gets no verdict
 		return nil
 	}
 	if err := x.expireClaims(ctx); err != nil { // the last stop may have left one
@@ -28,9 +28,11 @@ func (x *execution) awaitSkippedAcks(ctx context.Context) error {
 	clear(x.eventCounts)
 	x.Mu.Unlock()
 	x.start(ctx, 1)
-	areAcknowledged := x.awaitRecovery(ctx, x.recoveryTime(), func() bool {
+	allAreCommitted := func() bool {
 		return x.isDone() && len(slices.DeleteFunc(slices.Clone(skipped), x.isCommitted)) == 0
-	})
+	}
+	// Each redelivery of a skipped message ends the loop's silence, so the limit is for the whole wait.
+	areAcknowledged := recoveryWait{x: x, limit: x.recoveryTime(), done: allAreCommitted, isTotal: true}.await(ctx)
 	earlier := rig.Locked(&x.Mu, func() int { return len(x.messages) })
 	if !areAcknowledged {
 		x.probe(ctx)

@@ -41,8 +41,13 @@ func (x *execution) wait(ctx context.Context, quiet time.Duration, done func() b
 // Meanwhile the kit gives a quiet loop what time would give it in production: a failing handler is repaired, the broker
 // repeats unacknowledged messages, and new messages arrive.
 func (x *execution) awaitRecovery(ctx context.Context, limit time.Duration, done func() bool) (isDone bool) {
-	r := recoveryWait{x: x, limit: limit, done: done, ackTimeout: quietPeriod, faultsAtProbe: -1}
-	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return r.poll(ctx, w) })
+	return recoveryWait{x: x, limit: limit, done: done}.await(ctx)
+}
+
+func (r recoveryWait) await(ctx context.Context) (isDone bool) {
+	r.ackTimeout = quietPeriod
+	r.faultsAtProbe = -1
+	r.x.Poll(ctx, func(w *timeout.Stopwatch) bool { return r.poll(ctx, w) })
 	return r.isDone
 }
 
@@ -52,6 +57,8 @@ type recoveryWait struct {
 	limit  time.Duration
 	done   func() bool
 	isDone bool
+	// isTotal says that the limit is for the whole wait, and not for the loop's silence.
+	isTotal bool
 
 	// These count from the start of the wait.
 	nextLookAt       time.Duration
@@ -103,7 +110,7 @@ func (r *recoveryWait) poll(ctx context.Context, w *timeout.Stopwatch) bool {
 
 // isLate reports whether the loop has been quiet for the limit, or only waits for a long lease to end.
 func (r *recoveryWait) isLate(w *timeout.Stopwatch) bool {
-	if w.Quiet > r.limit {
+	if w.Quiet > r.limit || (r.isTotal && w.Total > r.limit) {
 		return true
 	}
 	x := r.x

@@ -75,17 +75,17 @@ func (m *Meter) spentSoFar() map[string]time.Duration {
 }
 
 // LongPhases lists the phases that have taken a second or more, the longest first.
-func (m *Meter) LongPhases() (lines []string) {
+func (m *Meter) LongPhases() (phases []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	spent := m.spentSoFar()
 	longestFirst := func(a, b string) int { return cmp.Compare(spent[b], spent[a]) }
 	for _, name := range slices.SortedFunc(maps.Keys(spent), longestFirst) {
 		if spent[name] >= time.Second {
-			lines = append(lines, fmt.Sprintf("%6v  %s", spent[name].Round(time.Second), name))
+			phases = append(phases, fmt.Sprintf("%s (%v)", name, spent[name].Round(time.Second)))
 		}
 	}
-	return lines
+	return phases
 }
 
 // CountScene counts a scene of the phase. Those that run again after the last one do not count.

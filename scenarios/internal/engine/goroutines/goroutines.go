@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"path"
+	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"slices"
@@ -42,6 +43,10 @@ func marked(mark string) (names []string) {
 	for stack := range strings.SplitSeq(profile.String(), "\n\n") {
 		if !strings.Contains(stack, mark) {
 			continue
+		}
+		if !strings.Contains(stack, "#\t0x") { // the goroutine has not begun, so it has no frame yet
+			runtime.Gosched()
+			return marked(mark)
 		}
 		if name := outermostOwn(stack); name != "" {
 			names = append(names, name)
