@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -33,11 +34,16 @@ func announcing(name string, c *config.Config, found func(checker.Report)) func(
 	}
 }
 
-// addProgress counts the starts in the report. If the deadline has ended the run, the error says how far it had come, and
+const noticeableWait = 5 * time.Second
+
+// addProgress notes the starts and a long wait in the report. If the deadline has ended the run, the error says how far it had come, and
 // what has taken the time.
 func addProgress(ctx context.Context, meter *activity.Meter, r *checker.Report, err error) error {
 	if n := meter.Starts(); n > 0 {
 		r.Observed = append(r.Observed, fmt.Sprint("process starts: ", n))
+	}
+	if took, until := meter.LongestWait(); took >= noticeableWait {
+		r.Observed = append(r.Observed, fmt.Sprintf("longest wait: %v, until %s", took.Round(time.Second), until))
 	}
 	if err == nil || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return err

@@ -24,6 +24,7 @@ var errMustWait = errors.New("handlertest: the plan has to wait in real time")
 type backgroundRuns struct {
 	probe      sync.Once
 	isPossible bool
+	told       sync.Once // the user, of the first long confirmation
 
 	mu   sync.Mutex
 	runs map[runKey]*backgroundRun
@@ -43,6 +44,7 @@ func keyOf(scene playscenes.Scene, m mode) runKey {
 type backgroundRun struct {
 	task    *rig.Task
 	outcome *playscenes.Outcome
+	fails   bool // the series may take the verdict of the outcome back
 }
 
 // longestWaitInPlace is the longest real wait that may hold up the other plans. It is zero if most plans have such waits.
@@ -82,21 +84,23 @@ func (s *suite) worksBesideStalledWorker(ctx context.Context) (works bool) {
 	return works && err == nil
 }
 
-// startInBackground does nothing if such a run has begun already.
-func (s *suite) startInBackground(ctx context.Context, scene playscenes.Scene, m mode) {
+// startInBackground returns the earlier run, if such a run has begun already.
+func (s *suite) startInBackground(ctx context.Context, scene playscenes.Scene, m mode) *backgroundRun {
 	b := &s.background
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	key := keyOf(scene, m)
-	if b.runs[key] != nil {
-		return
+	if run := b.runs[key]; run != nil {
+		return run
 	}
 	run := &backgroundRun{}
 	run.task = s.InBackground(callsite.Record(ctx), func(ctx context.Context, l *rig.Lane) (err error) {
 		run.outcome, err = s.playNow(ctx, scene, m.in(l))
+		run.fails = err == nil && run.outcome.Violated()
 		return err
 	})
 	b.runs[key] = run
+	return run
 }
 
 func (s *suite) isInBackground(scene playscenes.Scene, m mode) bool {
@@ -157,16 +161,14 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 }
 
 // StartConfirming implements [playscenes.Waiter].
-func (s *suite) StartConfirming(ctx context.Context, o *playscenes.Outcome) bool {
+func (s *suite) StartConfirming(ctx context.Context, o *playscenes.Outcome) (fails func(context.Context) bool) {
 	m, isSlow := s.modeOfConfirmation(o)
 	if !isSlow || !s.canWaitInBackground(ctx) {
-		return false
+		return nil
 	}
-	if len(s.RunningInBackground()) == 0 {
-		s.sayPatience(m)
-	}
-	s.startInBackground(ctx, o.Scene, m)
-	return true
+	s.background.told.Do(func() { s.sayLongRun(m) })
+	run := s.startInBackground(ctx, o.Scene, m)
+	return func(ctx context.Context) bool { return run.task.Wait(ctx) == nil && run.fails }
 }
 
 func (s *suite) modeOfConfirmation(o *playscenes.Outcome) (m mode, isSlow bool) {

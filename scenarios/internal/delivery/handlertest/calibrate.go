@@ -109,8 +109,7 @@ func (s *suite) calibrate(ctx context.Context) (limit string, err error) {
 			observe.Short(s.times.lease), s.whyNotAged(), observe.Short(4*s.times.lease)), nil
 	}
 	ageingSuffices := s.ages() && !s.times.leaksHeartbeat
-	wantsRealTime := s.Config.RenewsClaims || s.Config.Complete
-	if ageingSuffices && (!wantsRealTime || !canWaitForLease) {
+	if ageingSuffices && !canWaitForLease {
 		s.times.affordablePause = shortWait
 	} else {
 		s.times.affordablePause = max(s.times.affordablePause, 2*s.times.lease)

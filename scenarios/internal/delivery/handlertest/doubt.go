@@ -57,7 +57,11 @@ func (s *suite) patientMode(stuck *playscenes.Outcome) (m mode, isNeeded bool) {
 	return m, mayNeedTime && !s.cannotOutwaitLease(stuck)
 }
 
-func (s *suite) sayPatience(m mode) {
+// sayLongRun tells the user why nothing seems to happen.
+func (s *suite) sayLongRun(m mode) {
+	if m.control == playscenes.HoldsStalled {
+		s.SayWaiting(s.Config.RecoveryWithoutLease(), "a stalled worker gives up")
+	}
 	if m.patience == 0 || m.realTimeUpTo == 0 || s.Config.Progress == nil {
 		return
 	}
@@ -80,7 +84,7 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 			if m.patience > 0 && s.habits.waitedInVain.Load() && !s.ageingReplacesWait() {
 				return stuck.LeaveUnconfirmed("The kit had waited in vain for another message, and did not wait again."), nil
 			}
-			s.sayPatience(m)
+			s.sayLongRun(m)
 		}
 		var err error
 		if patient, err = s.play(ctx, stuck.Scene, m); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goroutines"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -20,6 +21,8 @@ const (
 	leaseIsTooLong = "the lease is too long for a real wait"
 	// longestAwaitedLease is the longest lease that the kit measures as within [longestWait].
 	longestAwaitedLease = 30 * time.Second
+	// usualRenewal is the longest interval of the usual heartbeats.
+	usualRenewal = 15 * time.Second
 )
 
 func (s *suite) canAwaitLease() bool { return s.longPause() <= s.longestPause() }
@@ -50,13 +53,9 @@ func (s *suite) askForShorterLease() {
 	if why == "" || s.canAwaitLease() {
 		return
 	}
-	longest := longestAwaitedLease
-	if s.ages() && !s.Config.Complete {
-		longest = (shortWait * 2 / 3).Truncate(time.Second)
-	}
 	s.times.isLeaseTooLong = true
 	s.Undecided(note.LongLease, fmt.Sprintf("a stalled worker has to outlast its lease of %s in real time, because %s. "+
-		"Give your code a lease of at most %s in the test", observe.Short(s.times.lease), why, observe.Short(longest)))
+		"Give your code a lease of at most %s in the test", observe.Short(s.times.lease), why, observe.Short(longestAwaitedLease)))
 }
 
 func (s *suite) holdsLocksAfterClaim(p path) bool {
@@ -70,11 +69,12 @@ func (s *suite) askAboutHeartbeat(evidence string) (question string) {
 	return question
 }
 
-// watchForRenewals begins to watch a stalled worker with a long lease, if that worker has a goroutine which could renew its claim.
-// [suite.findHeartbeat] has watched a short lease.
+// watchForRenewals begins to watch a stalled worker with a long lease; [suite.findHeartbeat] has watched a short one. Most heartbeats
+// come within half of the lease. The watch lasts longer if the worker has a goroutine that could send one.
 func (s *suite) watchForRenewals(ctx context.Context) error {
 	s.awaitWatch = func(context.Context) error { return nil }
-	hasLongLease := s.Upstream != "" && !s.Claimless && s.times.lease > shortWait
+	lease := s.times.lease
+	hasLongLease := s.Upstream != "" && !s.Claimless && lease > shortWait
 	if !hasLongLease || !s.TestsHandler || s.workers.fetch || s.Config.RenewsClaims {
 		return nil
 	}
@@ -82,17 +82,22 @@ func (s *suite) watchForRenewals(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	firstRenewal := s.times.lease * 7 / 10 // at the latest: heartbeats take a third, a half or two thirds of the lease
-	mayRenew := len(ofWorker) > 0 || s.startsProcesses()
+	limit := lease * 11 / 20
 	switch {
-	case !mayRenew:
-	case s.times.lease <= time.Minute:
-		s.awaitWatch = s.startProbe(ctx, func(ctx context.Context, m mode) error { return s.watchWorker(ctx, m, firstRenewal) })
-	case len(ofDelivery) > 0:
+	case len(ofDelivery) > 0 && lease > time.Minute:
 		s.askAboutHeartbeat(fmt.Sprintf("the goroutine %s runs beside the work, and may renew the claim", ofDelivery[0]))
-	default:
-		s.NotChecked("whether a worker renews its claim, because the lease is longer than a minute")
+		return nil
+	case len(ofDelivery) > 0:
+		limit = lease * 17 / 20
+	case len(ofWorker) > 0 || s.startsProcesses():
+		limit = min(limit, longestWait+time.Second)
+	case s.Config.CutsWork(): // its pass is partial anyway
+		return nil
+	default: // a timer needs no goroutine
+		limit = min(limit, usualRenewal+time.Second)
 	}
+	s.NotChecked("a heartbeat whose first renewal comes after " + observe.Short(limit.Truncate(time.Second)))
+	s.awaitWatch = s.startProbe(ctx, func(ctx context.Context, m mode) error { return s.watchWorker(ctx, m, limit) })
 	return nil
 }
 
@@ -124,16 +129,17 @@ func (s *suite) watchWorker(ctx context.Context, m mode, limit time.Duration) er
 		owner := x.lastDelivery()
 		canTell := x.canAge() && !s.times.hasTimeToken
 		if canTell { // a renewal now moves the end of the lease by more than the error of its measurement
-			if err := x.Age(ctx, s.times.minLease/4); err != nil {
+			if err := x.Age(ctx, s.times.minLease/7); err != nil {
 				return err
 			}
 		}
+		defer activity.Of(ctx).Wait("a worker renews its claim")()
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool { return owner.HasBackground() || owner.IsOver() || w.Total > limit })
 		if !owner.HasBackground() {
 			return nil
 		}
 		if canTell {
-			if keepsClaim, err := x.keepsClaimFor(ctx, s.times.minLease*17/20); !keepsClaim || err != nil {
+			if keepsClaim, err := x.keepsClaimFor(ctx, s.times.minLease*22/25); !keepsClaim || err != nil {
 				return err
 			}
 		}

@@ -164,16 +164,3 @@ func BenchmarkSearch(b *testing.B) {
 		b.ReportMetric(float64(memory.HeapAlloc)/1e6, "heap-MB")
 	}))
 }
-
-// BenchmarkDefaultTest is the whole test of an inbox, without the start of its server.
-func BenchmarkDefaultTest(b *testing.B) {
-	for _, watched := range []bool{false, true} {
-		b.Run(fmt.Sprint("watched=", watched), func(b *testing.B) {
-			for h := inbox(b, watched); b.Loop(); {
-				r, err := scenarios.Explore(b.Context(), h)
-				check(b, err)
-				b.Log(r.Verdict, r.Search)
-			}
-		})
-	}
-}

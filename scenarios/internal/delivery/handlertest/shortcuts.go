@@ -21,18 +21,18 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 		ctx = ageing.WithShortcut(ctx, &s.AgeingShortcut)
 	}
 
-	switch scene.Control {
-	case playscenes.HoldsStalled:
-		s.SayWaiting(s.Config.RecoveryWithoutLease(), "a stalled worker gives up")
-	case playscenes.WarmsWorkers:
+	m.control = scene.Control
+	if m.control == playscenes.WarmsWorkers {
 		m = m.with(playscenes.KeptJobWorkers)
+	}
+	if !s.isInBackground(scene, m) {
+		s.sayLongRun(m)
 	}
 	if m.may(playscenes.KeptJobWorkers) && !m.needsNewWorkers() {
 		if err := s.createKeptWorkers(ctx, m); err != nil {
 			return nil, err
 		}
 	}
-	m.control = scene.Control
 	return s.play(ctx, scene, m)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -94,6 +95,7 @@ func (x *execution) placesOf(deliveries []*delivery) (places []string) {
 
 // hold waits in real time until the stalled deliveries have given up, or the time is over.
 func (x *execution) hold(ctx context.Context, stalled []*delivery, limit time.Duration) {
+	defer activity.Of(ctx).Wait("a stalled worker gives up")()
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 		return w.Total > limit || !slices.ContainsFunc(stalled, func(d *delivery) bool { return !d.IsOver() })
 	})

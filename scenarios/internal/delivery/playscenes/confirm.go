@@ -139,7 +139,7 @@ func resultOf(o *Outcome) result {
 }
 
 func (c *confirmation) playPatiently(ctx context.Context) (_ result, err error) {
-	if c.series.goesPastSuspicion && c.series.startConfirming(ctx, c.replay) {
+	if c.series.goesPastSuspicion && c.series.startConfirming(ctx, c.replay) != nil {
 		return notRun, suspectedTimeout{c.replay}
 	}
 	c.replay, err = c.series.withPatience(ctx, c.replay)

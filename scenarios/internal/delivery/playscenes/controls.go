@@ -135,7 +135,7 @@ type Holder interface {
 // worker.
 func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(checker.Report)) (checker.Report, error) {
 	holder := s.Player.(Holder)
-	s.startConfirming(ctx, stalled)
+	failsInBackground := s.startConfirming(ctx, stalled)
 	stallReport, err := s.finish(ctx, stalled) // shrink the plan while the shortcut is still allowed
 	if err != nil {
 		return checker.Report{}, err
@@ -152,7 +152,15 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	otherStalls := s.startHoldingFurther(ctx)
 	survives := holder.HoldEverywhere(ctx)
 	s.Forbid(SkippedTimers)
-	reportWithoutShortcut, err := s.runAgain(ctx, found)
+	s.beginAgain()
+	failure, isConfirmed, err := s.findFailureUntil(ctx, failsInBackground)
+	if isConfirmed {
+		return stallReport, nil
+	}
+	if failure == nil && err == nil {
+		failure, err = s.playWaiting(ctx)
+	}
+	reportWithoutShortcut, err := s.conclude(ctx, failure, err, found)
 	if err != nil || reportWithoutShortcut.Verdict == checker.Violated {
 		s.postpone(stalled)
 		s.forbidden &^= SkippedTimers
@@ -178,22 +186,32 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	if atSomePlace, err := survives(ctx); !atSomePlace || err != nil {
 		return reportWithoutShortcut, err
 	}
-	return s.runAgain(ctx, found)
+	s.beginAgain()
+	failure, err = s.findFailureOrWait(ctx)
+	return s.conclude(ctx, failure, err, found)
+}
+
+// findFailureUntil is [Series.findFailure], but ends early if a run in the background fails. fails may be nil.
+func (s *Series) findFailureUntil(ctx context.Context, fails func(context.Context) bool) (failure *Outcome, hasEndedEarly bool, err error) {
+	searching, stop := context.WithCancel(ctx)
+	defer stop()
+	if fails != nil {
+		go func() {
+			if fails(searching) {
+				stop()
+			}
+		}()
+	}
+	failure, err = s.findFailure(searching)
+	return failure, searching.Err() != nil && ctx.Err() == nil, err
 }
 
 // startHoldingFurther returns the other scenes that have failed with a stalled worker, as far as their control runs have begun.
 func (s *Series) startHoldingFurther(ctx context.Context) (begun []*Outcome) {
 	for _, o := range s.furtherViolations {
-		if o.IsProof() && s.startConfirming(ctx, o) {
+		if o.IsProof() && s.startConfirming(ctx, o) != nil {
 			begun = append(begun, o)
 		}
 	}
 	return begun
-}
-
-// runAgain plays all plans once more, from the beginning.
-func (s *Series) runAgain(ctx context.Context, found func(checker.Report)) (checker.Report, error) {
-	s.beginAgain()
-	failure, err := s.findFailureOrWait(ctx)
-	return s.conclude(ctx, failure, err, found)
 }

@@ -23,13 +23,16 @@ const (
 // Waiter is a [Player] that can wait in the background.
 type Waiter interface {
 	// StartConfirming begins the long run that will decide about a violation: the patient one for a timeout, and otherwise the
-	// control [HoldsStalled]. It reports whether that run has begun.
-	StartConfirming(context.Context, *Outcome) bool
+	// control [HoldsStalled]. The result is nil if no run has begun. Otherwise it waits for that run, and any goroutine may call it.
+	StartConfirming(context.Context, *Outcome) (fails func(context.Context) bool)
 }
 
-func (s *Series) startConfirming(ctx context.Context, o *Outcome) bool {
+func (s *Series) startConfirming(ctx context.Context, o *Outcome) (fails func(context.Context) bool) {
 	waiter, canWait := s.Player.(Waiter)
-	return canWait && o.needsWait() && waiter.StartConfirming(ctx, o)
+	if !canWait || !o.needsWait() {
+		return nil
+	}
+	return waiter.StartConfirming(ctx, o)
 }
 
 func (s *Series) startConfirmingPostponed(ctx context.Context) {

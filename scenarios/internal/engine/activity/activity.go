@@ -23,6 +23,7 @@ type Meter struct {
 	played    int                      // of the phase's scenes
 	scenes    int
 	waits     []*wait // the oldest first
+	longest   wait    // of those that have ended
 	runs      int
 	starts    int
 	starting  int           // workers that are not ready yet
@@ -33,6 +34,7 @@ type Meter struct {
 type wait struct {
 	until string
 	began time.Time
+	took  time.Duration
 }
 
 type meterKey struct{}
@@ -99,13 +101,24 @@ func (m *Meter) CountScene() {
 func (m *Meter) Wait(until string) (done func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w := &wait{until, time.Now()}
+	w := &wait{until: until, began: time.Now()}
 	m.waits = append(m.waits, w)
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.waits = slices.DeleteFunc(m.waits, func(other *wait) bool { return other == w })
+		w.took = time.Since(w.began)
+		if w.took > m.longest.took {
+			m.longest = *w
+		}
 	}
+}
+
+// LongestWait returns the longest one that has ended.
+func (m *Meter) LongestWait() (took time.Duration, until string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.longest.took, m.longest.until
 }
 
 // CountRun counts one run of a plan or a schedule, also one that only measures or confirms.
