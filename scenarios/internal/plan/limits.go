@@ -20,6 +20,10 @@ const (
 	// maxLines is several times the plan of the largest experiment. A plan in memory takes thirty times the size of its text.
 	maxLines = 1_000_000
 
+	// A replay of so many steps takes about a minute. An experiment is a plan of the chaos tier, and has only the limit of lines.
+	maxStoreSteps    = 20_000
+	maxDeliverySteps = 2000
+
 	maxPartitions = 100
 	// After its rounds, a chaos plan moves the time to the end of a lease or an ack-timeout, again and again.
 	maxChaosLease = 100 * 24 * time.Hour
@@ -61,6 +65,16 @@ func (s *Step) check(tier Tier) error {
 	return s.checkRelay(tier)
 }
 
+func (t Tier) maxSteps() int {
+	switch t {
+	case Chaos:
+		return maxLines
+	case Handler, Loop, Relay:
+		return maxDeliverySteps
+	}
+	return maxStoreSteps
+}
+
 // check refuses a plan whose steps are possible one by one, but not together.
 func (p *Plan) check() error {
 	now := time.Duration(0)
@@ -71,6 +85,9 @@ func (p *Plan) check() error {
 		if now < -maxTime || now > maxTime {
 			return fmt.Errorf("the clock moves by more than %v", maxTime)
 		}
+	}
+	if most := p.Tier.maxSteps(); len(p.Steps) > most {
+		return fmt.Errorf("%d steps, at most %d are possible in the tier %s", len(p.Steps), most, p.Tier)
 	}
 	if len(p.Zones) > maxWorkers {
 		return fmt.Errorf("%d workers, at most %d are possible", len(p.Zones), maxWorkers)
