@@ -84,7 +84,7 @@ func (s *suite) worksBesideStalledWorker(ctx context.Context) (works bool) {
 	return works && err == nil
 }
 
-// startInBackground returns the earlier run, if such a run has begun already.
+// startInBackground returns the earlier run, if such a run has begun already. The oracle must know plans of this size.
 func (s *suite) startInBackground(ctx context.Context, scene playscenes.Scene, m mode) *backgroundRun {
 	b := &s.background
 	b.mu.Lock()
@@ -109,6 +109,9 @@ func (s *suite) isInBackground(scene playscenes.Scene, m mode) bool {
 
 // play runs and judges a plan, or waits for the run that has begun in the background. Each run counts only once.
 func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
+	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
+		return nil, err
+	}
 	key := keyOf(scene, m)
 	run := rig.Locked(&s.background.mu, func() *backgroundRun {
 		defer delete(s.background.runs, key)

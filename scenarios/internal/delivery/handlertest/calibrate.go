@@ -155,6 +155,7 @@ func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
 	if err := s.awaitWatch(ctx); err != nil {
 		return err
 	}
+	s.StopBackground() // the probes write what those plans read
 	if s.TestsHandler && s.ages() {
 		var onNewSessions mode
 		claim := s.claimProbeIn(ctx, onNewSessions.forPurpose(probing))

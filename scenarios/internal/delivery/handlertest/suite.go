@@ -189,9 +189,6 @@ const busyMachineDelay = 2 * time.Second
 // playNow runs and judges a plan. A scene waits for a slow server or job, because it would miss its situation otherwise. But either
 // may also wait for the stalled worker, as in a stored function that polls. So such a scene runs once more without that wait.
 func (s *suite) playNow(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
-	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
-		return nil, err
-	}
 	if isInLockstep(scene.Plan) {
 		return s.playInLockstep(ctx, scene, m)
 	}

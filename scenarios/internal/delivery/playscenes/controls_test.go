@@ -25,7 +25,9 @@ func (p *stalling) Forbid(some Shortcuts) { p.forbidden |= some }
 
 func (p *stalling) SpareStalledWorkers() { p.forbidden &^= SkippedTimers }
 
-func (p *stalling) HoldEverywhere(context.Context) (bool, error) { return false, nil }
+func (p *stalling) HoldEverywhere(context.Context) func(context.Context) (bool, error) {
+	return func(context.Context) (bool, error) { return false, nil }
+}
 
 func (p *stalling) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
 	o, err := p.PlayAlone(ctx, all[0], NoShortcuts)

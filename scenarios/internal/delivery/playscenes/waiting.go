@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // A test takes its longest wait in real time, and not the sum of its waits. So the player begins each long wait in the background,
@@ -88,6 +90,12 @@ func (s *Series) runPastSuspicion(ctx context.Context, stuck *Outcome, found fun
 		r = s.reportOfFindings(ending)
 		found(r)
 		return r, true
+	}
+	for _, f := range s.knownFindings() {
+		if f.Invariant != model.EveryMessageEnds { // a harm that one run has shown must not vanish
+			note.Doubt(&s.flaky, note.Unconfirmed, f.report.Reasons[0].Sentence+" That did not happen again")
+			s.flaky.KeepEvidence(&f.report)
+		}
 	}
 	s.isGoingOn = false
 	s.findings = nil

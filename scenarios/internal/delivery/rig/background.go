@@ -94,8 +94,8 @@ func (r *Rig) RunningInBackground() (running []*Task) {
 	return running
 }
 
-// stopBackground ends the plans whose outcomes the test did not need.
-func (r *Rig) stopBackground() {
+// StopBackground ends the plans whose outcomes the test did not need.
+func (r *Rig) StopBackground() {
 	running := r.RunningInBackground()
 	for _, t := range running {
 		t.cancel()

@@ -142,7 +142,7 @@ func (r *Rig) describe(report *checker.Report) {
 
 // tearDown gives the team's code a moment to return. Killed code may hang for ever, because it waits for something that died with it.
 func (r *Rig) tearDown(ctx context.Context) error {
-	r.stopBackground()
+	r.StopBackground()
 	_ = timeout.Run(context.WithoutCancel(ctx), timeout.Grace, func(context.Context) error {
 		r.code.Wait()
 		return nil

@@ -1,0 +1,70 @@
+package playscenes
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/config"
+)
+
+// refusing has a scene whose message seems stuck, and then another scene.
+type refusing struct {
+	Player
+	endsWithPatience bool
+	events           []string
+}
+
+func (p *refusing) Scenes() [][]Scene {
+	return [][]Scene{{ForHandler("stuck", "w1 deliver k1 fault=crash point=before-effect")}, {ForHandler("later", "w1 deliver k1")}}
+}
+
+func (p *refusing) Play(ctx context.Context, scenes []Scene) (outcomes []Outcome, _ error) {
+	for _, scene := range scenes {
+		p.events = append(p.events, scene.Title)
+		o, _ := p.PlayAlone(ctx, scene, NoShortcuts)
+		outcomes = append(outcomes, *o)
+	}
+	return outcomes, nil
+}
+
+func (p *refusing) PlayAlone(_ context.Context, scene Scene, _ Shortcuts) (*Outcome, error) {
+	o := passOf(scene)
+	if scene.Title == "stuck" && !scene.Random {
+		o = violating(model.EveryMessageEnds)
+		o.Scene = scene
+	}
+	return &o, nil
+}
+
+func (p *refusing) StartConfirming(context.Context, *Outcome) func(context.Context) bool {
+	return func(context.Context) bool { return !p.endsWithPatience }
+}
+
+func (p *refusing) PlayPatiently(_ context.Context, stuck *Outcome) (*Outcome, error) {
+	p.events = append(p.events, "patience")
+	if p.endsWithPatience {
+		return new(passOf(stuck.Scene)), nil
+	}
+	return stuck, nil
+}
+
+func TestScenesRunWhileStuckMessageIsAwaited(t *testing.T) {
+	for endsWithPatience, want := range map[bool]checker.Verdict{false: checker.Violated, true: checker.Pass} {
+		player := &refusing{endsWithPatience: endsWithPatience}
+		s := &Series{Player: player, Config: &config.Config{NoRandomPlans: true, Budget: config.DefaultBudget}}
+		s.Begin()
+		r, err := s.Run(t.Context(), func(checker.Report) {})
+		if err != nil || r.Verdict != want {
+			t.Errorf("the verdict is %s, %v; want %s", r.Verdict, err, want)
+		}
+		if later := slices.Index(player.events, "later"); later < 0 || later > slices.Index(player.events, "patience") {
+			t.Errorf("the later scene has waited for the confirmation: %q", player.events)
+		}
+		if endsWithPatience && !slices.Contains(r.HandWritten, "stuck") {
+			t.Errorf("the pass lacks the scene that seemed stuck: %q", r.HandWritten)
+		}
+	}
+}
