@@ -32,6 +32,6 @@ func (r *Report) Recipe() (heading string, rules []string) {
 		"After the work, save DONE if the key has that token or is free.",
 		"Skip the work only for DONE. Fail if the key is held, or if the store returns an error.",
 		"Save and release with context.WithoutCancel, because the caller may have given up.",
-		"If the save fails, return that error. A middleware sends the response all the same.",
+		"If the save fails or is refused, return an error. A middleware responds all the same.",
 	)
 }

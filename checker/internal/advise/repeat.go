@@ -132,6 +132,10 @@ func (r repetition) advise() Advice {
 	if workersOverlap || r.b.Events[0].Detail == model.InSameProcess {
 		return r.adviseOnOverlap()
 	}
+	if save, isRefused := r.refusedSave(); isRefused {
+		return Shows("After the lease, %s was refused, and the message was acknowledged all the same.", save.QuotedRequest()).
+			So("Return an error if the save is refused, because the new owner may still fail.").At(save)
+	}
 	if r.isCutByShutdown() {
 		return r.adviseOnShutdown()
 	}
@@ -143,6 +147,16 @@ func (r repetition) advise() Advice {
 		return r.adviseOnFailureAfterEffect()
 	}
 	return r.adviseOnCleanDuplicate()
+}
+
+// refusedSave finds the only write after the first effect, if it has changed nothing because another worker had taken over.
+func (r repetition) refusedSave() (save messagelog.Step, isRefused bool) {
+	writes := r.a.Where(func(e *messagelog.Step) bool { return e.At > r.first.At && (e.MayWrite() || e.IsNoOpWrite()) })
+	if len(writes) != 1 || !writes[0].FoundNothing() || !r.a.Acknowledged {
+		return messagelog.Step{}, false
+	}
+	tookOver := func(t trace) bool { return t.Delivery != r.a.Delivery && r.a.Begun < t.Begun && t.Begun < writes[0].At }
+	return writes[0], r.message.LostClaim(r.a.Delivery, writes[0].At, r.log.Lease) && slices.ContainsFunc(r.traces, tookOver)
 }
 
 // adviseOnErrorBefore is for a delivery that went on to its effect after an error.

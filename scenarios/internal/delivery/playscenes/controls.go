@@ -155,6 +155,7 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	s.beginAgain()
 	failure, isConfirmed, err := s.findFailureUntil(ctx, failsInBackground)
 	if isConfirmed {
+		holder.SpareStalledWorkers()
 		return stallReport, nil
 	}
 	if failure == nil && err == nil {
@@ -168,6 +169,7 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 		return reportWithoutShortcut, err
 	}
 	if fails, err := failsInRealTime(); fails || err != nil {
+		holder.SpareStalledWorkers()
 		return stallReport, err
 	}
 
