@@ -221,7 +221,7 @@ func (s *suite) measureLease(ctx context.Context) error {
 	if s.Claimless {
 		return nil
 	}
-	if s.Config.LeaseIsKnown && s.fillsWindow(s.times.lease) {
+	if s.Config.LeaseIsKnown && s.isTTLOfRecords(s.times.lease) {
 		s.dropStatedLease()
 	}
 	var short time.Duration
@@ -233,7 +233,7 @@ func (s *suite) measureLease(ctx context.Context) error {
 		s.times.whyNotAgeable = string(why)
 		return nil
 	}
-	isNoLease := found.Most > observe.LongestLease || s.fillsWindow(found.Least)
+	isNoLease := found.Most > observe.LongestLease || s.isTTLOfRecords(found.Least)
 	if isNoLease && found.Least > s.longPause() {
 		s.LeaveUntried(model.ExpiredLease, "a claim lasts for more than "+observe.Short(found.Least)+", so no other worker took over")
 		if s.Config.Progress != nil {
@@ -249,11 +249,16 @@ func (s *suite) measureLease(ctx context.Context) error {
 	return err
 }
 
-// fillsWindow reports whether a wait lasts as long as the records do. A claim of that length is no lease: it blocks its message for
-// the whole dedup window. To let it end would hide that, and would blame a duplicate that comes after the window. A window that is
-// shorter than the kit's patience blocks nothing for long, and its duplicate is the harm.
+// fillsWindow reports whether a wait lasts as long as the records do. A window within the kit's patience blocks nothing for long.
 func (s *suite) fillsWindow(wait time.Duration) bool {
 	return s.times.recordsLast > longestWait && wait >= s.times.recordsLast
+}
+
+// isTTLOfRecords reports whether a claim is no lease, because it blocks its message for the whole dedup window. To let it end would
+// hide that, and would blame a duplicate that comes after the window. If records end far sooner than a claim of minutes, that
+// duplicate is the harm.
+func (s *suite) isTTLOfRecords(claim time.Duration) bool {
+	return s.fillsWindow(claim) && (claim < 2*s.times.recordsLast || claim > observe.LongestLease)
 }
 
 func (s *suite) dropStatedLease() {

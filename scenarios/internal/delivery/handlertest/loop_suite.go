@@ -72,7 +72,7 @@ func (s loopSuite) Scenes() [][]playscenes.Scene {
 	if s.Claimless || s.Upstream == "" {
 		return nil
 	}
-	scenes := s.lateFailures()
+	scenes := append(s.lateFailures(), s.lateRequests()...)
 	for i := range scenes {
 		scenes[i].Random, scenes[i].Otherwise = true, nil // the pass does not list them
 	}

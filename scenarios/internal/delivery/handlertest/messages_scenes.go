@@ -22,6 +22,7 @@ func (s messageWorkload) scenes() sceneSet {
 		s.aroundEffect(),
 		s.pauses(),
 		s.sweep(clean, s.requestPlaces(clean)).Scenes(),
+		s.lateRequests(),
 		s.batches(),
 		playscenes.OnDemand(s.optional()...),
 		s.throughOneHandler(),
@@ -202,7 +203,7 @@ func (s *suite) disturbsRenewal(how plan.Renewal) string {
 // lateFailures have the end of a lease, and then a failure of the old or the new owner.
 func (s *suite) lateFailures() []playscenes.Scene {
 	pause := s.longPause()
-	scenes := []playscenes.Scene{
+	return []playscenes.Scene{
 		s.afterTakeover(func(first string) playscenes.Scene {
 			successor := "w2 deliver k1 fault=stall point=before-effect"
 			if first == isCutOff { // a renewal could write the claim again before the third worker comes
@@ -217,7 +218,6 @@ func (s *suite) lateFailures() []playscenes.Scene {
 				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
-	return append(scenes, s.lateRequests()...)
 }
 
 // lateRequests let the new owner crash after a request of the old one. A held request may end with its client's timeout, so the

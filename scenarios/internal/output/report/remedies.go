@@ -12,20 +12,27 @@ import (
 // FailingShortfalls returns those that keep a test from passing. An open question always does. Missing work does so only if the
 // test demands all of it.
 func FailingShortfalls(r *checker.Report, c *config.Config) []checker.Shortfall {
-	if c.AllowsPartial || (c.Plan != "" && !r.OfHandler()) {
+	if c.AllowsPartial {
 		return nil
 	}
-	if c.Plan != "" { // a replay is about one plan, so it lacks no work
-		var questions []checker.Shortfall
-		for _, doubt := range r.Doubts {
-			questions = append(questions, checker.Shortfall{What: doubt})
-		}
-		return questions
+	if c.Plan != "" {
+		return questionsOfReplay(r)
 	}
 	demandsAllWork := c.Complete && c.Shard.Of == 0 // the gate judges the sum of the shards
 	return slices.DeleteFunc(slices.Clone(r.Shortfalls), func(s checker.Shortfall) bool {
 		return !demandsAllWork && note.IsMissingWork(r.KindOf(s))
 	})
+}
+
+// questionsOfReplay returns no missing work, because a replay is about one plan.
+func questionsOfReplay(r *checker.Report) (questions []checker.Shortfall) {
+	if !r.OfHandler() || r.Verdict == checker.Violated {
+		return nil
+	}
+	for _, doubt := range r.Doubts {
+		questions = append(questions, checker.Shortfall{What: doubt})
+	}
+	return questions
 }
 
 // Remedies has a line for each remedy of a partial result that its sentences do not name themselves. Each line begins with indent.
