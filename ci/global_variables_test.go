@@ -76,6 +76,8 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/engine/secrets.patterns":         "compiled patterns",
 		"scenarios/internal/engine/secrets.known":            "a password is secret in all tests of a process",
 		"scenarios/internal/store/run.racing":                "all tests of a process share its cores",
+		"scenarios/internal/delivery/rig.backgroundRoom":     "all tests of a process share the connections of its servers",
+		"scenarios/internal/engine/goroutines.plumbing":      table,
 		"model.invariants":                                   table,
 		"model.situationNames":                               table,
 		"model.oldNames":                                     table,

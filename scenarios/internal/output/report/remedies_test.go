@@ -52,7 +52,8 @@ func TestDeadlineIsTheOnlyCause(t *testing.T) {
 			return nil
 		}
 		r, err := scenarios.Explore(ctx, h, scenarios.Complete())
-		const want = "the pass is not complete: the run ended at its deadline, so raise go test's -timeout"
+		const want = "the pass is not complete: the run ended at its deadline, so raise go test's -timeout; " +
+			"its time went into trying the store (51s), setting up (9s)"
 		if remedies := report.Remedies(&r, &config.Config{Complete: true}, ""); err != nil || r.Limit != want || !strings.HasPrefix(remedies, "last resort") {
 			t.Errorf("%v\n%s\n%s", err, r.Limit, remedies)
 		}
