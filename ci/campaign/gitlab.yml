@@ -2,7 +2,7 @@
 # .gitlab-ci.yml, and change what the comments call yours. README.md beside it says how to choose the numbers.
 campaign:
   stage: test
-  image: golang:1.26
+  image: golang:1.27
   parallel: 8
   timeout: 1h
   rules:
@@ -27,7 +27,7 @@ campaign:
 
 campaign-gate:
   stage: deploy # yours: any stage after that of the shards
-  image: golang:1.26
+  image: golang:1.27
   needs:
     - campaign
   rules:

@@ -49,7 +49,7 @@ func watermill() program {
 func buildAgainst(b *testing.B, kit string, files map[string]string) (dir string) {
 	const module = "github.com/effectonce/effectonce"
 	dir = b.TempDir()
-	defaults := map[string]string{"go.mod": "module example.com/dedup\n\ngo 1.26\n", "go.sum": readFile(b, filepath.Join(kit, "go.sum"))}
+	defaults := map[string]string{"go.mod": "module example.com/dedup\n\ngo 1.27\n", "go.sum": readFile(b, filepath.Join(kit, "go.sum"))}
 	for _, some := range []map[string]string{defaults, files} {
 		for name, text := range some {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {

@@ -8,15 +8,14 @@ import (
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
-// useOtherDrivers pins the versions that are farthest from go.mod: the oldest that work, and the newest go-redis, of which go.mod has
-// the oldest. It uses the command of install.md.
+// useOtherDrivers pins the oldest versions that work, with the command of install.md.
 func (s *userModule) useOtherDrivers() {
 	s.t.Helper()
 	for module, version := range map[string]string{
 		"github.com/go-sql-driver/mysql": "v1.8.1",
 		"github.com/jackc/pgx/v5":        "v5.7.6",
 		"github.com/rabbitmq/amqp091-go": "v1.10.0",
-		"github.com/redis/go-redis/v9":   "v9.24.1",
+		"github.com/redis/go-redis/v9":   "v9.7.3",
 	} {
 		s.mustBuild("go mod edit -replace " + module + "=" + module + "@" + version)
 	}

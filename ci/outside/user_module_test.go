@@ -53,7 +53,7 @@ func newModule(t *testing.T, files map[string]string) *userModule {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.write("go.mod", "module example.com/dedup\n\ngo 1.26\n")
+	s.write("go.mod", "module example.com/dedup\n\ngo 1.27\n")
 	s.write("go.sum", readFile(t, "../../go.sum"))
 	for name, text := range files {
 		s.write(name, text)

@@ -21,7 +21,7 @@ func enterUserModule(t *testing.T) {
 	kit, err := filepath.Abs("../../..")
 	t.Chdir(t.TempDir())
 	if err := errors.Join(err,
-		os.WriteFile("go.mod", fmt.Appendf(nil, "module shop\ngo 1.26.0\nrequire %s v0.0.0\nreplace %[1]s => %q\n", module, kit), 0o600),
+		os.WriteFile("go.mod", fmt.Appendf(nil, "module shop\ngo 1.27.0\nrequire %s v0.0.0\nreplace %[1]s => %q\n", module, kit), 0o600),
 		os.WriteFile("shop.go", fmt.Appendf(nil, "package shop\nimport _ %q\n", module+"/adapters/namespaces"), 0o600),
 	); err != nil {
 		t.Fatal(err)
