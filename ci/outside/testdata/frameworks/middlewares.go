@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
-	"github.com/gofiber/fiber/v2"
+	"github.com/gofiber/fiber/v3"
 	"github.com/labstack/echo/v4"
 	"github.com/redis/go-redis/v9"
 )
@@ -132,12 +132,12 @@ func (k Keys) Echo(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-func (k Keys) Fiber(c *fiber.Ctx) error {
+func (k Keys) Fiber(c fiber.Ctx) error {
 	work := func() (reply, error) {
 		err := c.Next()
 		return reply{Status: c.Response().StatusCode(), Body: c.Response().Body()}, err
 	}
 	answer := func(saved reply) error { return c.Status(saved.Status).Type("json").Send(saved.Body) }
 	header := func(name string) string { return c.Get(name) }
-	return k.once(c.UserContext(), header, work, answer)
+	return k.once(c.Context(), header, work, answer)
 }

@@ -6,15 +6,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gin-gonic/gin"
+	"github.com/go-chi/chi/v5"
+	"github.com/gofiber/fiber/v3"
+	"github.com/gofiber/fiber/v3/middleware/adaptor"
+	"github.com/labstack/echo/v4"
+	"github.com/redis/go-redis/v9"
+
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/redistest"
-	"github.com/gin-gonic/gin"
-	"github.com/go-chi/chi/v5"
-	"github.com/gofiber/fiber/v2"
-	"github.com/gofiber/fiber/v2/middleware/adaptor"
-	"github.com/labstack/echo/v4"
-	"github.com/redis/go-redis/v9"
 )
 
 type mount func(k Keys, endpoint http.Handler) http.Handler
@@ -61,7 +62,7 @@ func inEcho(k Keys, endpoint http.Handler) http.Handler {
 
 // inFiber does the same.
 func inFiber(k Keys, endpoint http.Handler) http.Handler {
-	handle := func(c *fiber.Ctx) error {
+	handle := func(c fiber.Ctx) error {
 		err := adaptor.HTTPHandler(endpoint)(c)
 		if c.Response().StatusCode() == http.StatusInternalServerError {
 			c.Response().Reset()
