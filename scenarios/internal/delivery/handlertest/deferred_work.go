@@ -88,5 +88,8 @@ func (deferredWork) prepareSearch(context.Context) error { return nil }
 
 // searchTraits calls each schedule slow, because it waits for its jobs.
 func (s deferredWork) searchTraits() searchTraits {
-	return searchTraits{leavesProcessorsIdle: s.jobs.AreWaitedFor(), isSlow: true}
+	if s.jobs.AreWaitedFor() {
+		return searchTraits{lanes: fewLanes, isSlow: true}
+	}
+	return searchTraits{lanes: 1, isSlow: true}
 }

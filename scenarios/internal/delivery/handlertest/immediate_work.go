@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
@@ -43,17 +44,24 @@ func (s immediateWork) prepareSearch(ctx context.Context) error { return s.tryPo
 
 func (s immediateWork) searchTraits() searchTraits {
 	return searchTraits{
-		onlyRacersWrite:      true,
-		leavesProcessorsIdle: s.mostlyWaits(),
-		isSlow:               s.waitsForWorkers(),
+		onlyRacersWrite: true,
+		lanes:           s.lanesThatPay(),
+		isSlow:          s.waitsForWorkers(),
 	}
 }
 
-// mostlyWaits reports whether a schedule spends its time in the code's own work or sleep, or at a broker.
-func (s immediateWork) mostlyWaits() bool {
+// lanesThatPay is more than one if a schedule spends its time in the code's own work or sleep, or at a broker.
+func (s immediateWork) lanesThatPay() int {
 	const noticeableWork = 10 * time.Millisecond
 	waitsForBroker := s.workers.fetch
-	return s.clean.workTime >= noticeableWork || s.clean.duplicateSleeps || waitsForBroker
+	sleeps := s.clean.duplicateSleeps || (waitsForBroker && s.loop.hasSlept.Load())
+	switch {
+	case sleeps && !s.startsSlowly():
+		return rig.MostLanes
+	case sleeps, waitsForBroker, s.clean.workTime >= noticeableWork:
+		return fewLanes
+	}
+	return 1
 }
 
 // waitsForWorkers reports whether a schedule has to wait for new backends, or for the start of a process.

@@ -18,6 +18,9 @@ import (
 // A lane is a namespace with its own data; see [rig.Lane]. Plans usually run in the first lane. Plans that need the data to
 // themselves and mostly wait are spread over several lanes.
 
+// fewLanes is for plans that also need a processor now and then.
+const fewLanes = rig.MostLanes / 2
+
 // lane is what the suite keeps for a namespace.
 type lane struct {
 	played  atomic.Int64 // plans since the data was restored
@@ -51,14 +54,6 @@ func (s *suite) setUpLane(ctx context.Context, l *rig.Lane) error {
 	return l.Data.Save(ctx)
 }
 
-// lanesOfSchedules returns more than one if a schedule leaves the processors idle.
-func (s *suite) lanesOfSchedules(ctx context.Context) (int, error) {
-	if !s.work.searchTraits().leavesProcessorsIdle {
-		return 1, nil
-	}
-	return s.openLanes(ctx)
-}
-
 // mayUseLanes reports whether nothing is known to connect two lanes.
 func (s *suite) mayUseLanes() bool {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
@@ -67,13 +62,15 @@ func (s *suite) mayUseLanes() bool {
 	return !isShared && s.Allowed().Has(playscenes.ParallelNamespaces) && s.Config.Compared == nil
 }
 
-// openLanes returns how many lanes the plans can take.
-func (s *suite) openLanes(ctx context.Context) (int, error) {
-	if !s.mayUseLanes() {
+// openLanes returns how many lanes the plans can take. A server may have room for half of the wanted ones.
+func (s *suite) openLanes(ctx context.Context, wanted int) (int, error) {
+	if wanted == 1 || !s.mayUseLanes() {
 		return 1, nil
 	}
-	if s.tryLanes(ctx, rig.MostLanes) {
-		return rig.MostLanes, nil
+	for n := wanted; n >= fewLanes; n /= 2 {
+		if s.tryLanes(ctx, n) {
+			return n, nil
+		}
 	}
 	return 1, s.CloseOtherLanes()
 }
@@ -88,7 +85,7 @@ func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]p
 		return s.playSideBySide(ctx, scenes, 1)
 	}
 	waits := s.jobs.AreWaitedFor() || (s.jobs.KnowsClaim() && slices.ContainsFunc(scenes, breaksJob))
-	if !waits || len(scenes) < 2*rig.MostLanes || scenes[0].Random {
+	if !waits || len(scenes) < 2*fewLanes || scenes[0].Random {
 		return nil, nil
 	}
 	for _, scene := range scenes {
@@ -96,7 +93,7 @@ func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]p
 			return nil, err
 		}
 	}
-	lanes, err := s.openLanes(ctx)
+	lanes, err := s.openLanes(ctx, fewLanes)
 	if lanes == 1 || err != nil {
 		return nil, err
 	}
@@ -122,13 +119,13 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 			return 1, err
 		}
 	}
-	lanes, err := s.openLanes(ctx)
+	lanes, err := s.openLanes(ctx, fewLanes)
 	s.workers.spreadsRandom = lanes > 1
 	return lanes, err
 }
 
 func (s *suite) playSideBySide(ctx context.Context, scenes []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
-	return playscenes.SideBySide(ctx, scenes, lanes, func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+	return playscenes.SideBySide(ctx, scenes, lanes, func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(scene).with(playscenes.ParallelNamespaces)
 		m = m.withIf(playscenes.ReusedBackends, scene.Random || !s.MayNoticeReuse())
 		return s.play(ctx, scene, m)

@@ -32,9 +32,9 @@ func (r race) hasFaults() bool { return !r.isResentEvent && !r.plan.SharesProces
 // searchTraits are what the search may assume about the code.
 type searchTraits struct {
 	// onlyRacersWrite says that no job changes the data between the requests of the racers, or after them.
-	onlyRacersWrite      bool
-	leavesProcessorsIdle bool // a schedule mostly waits, so that several lanes pay
-	isSlow               bool // see [search.Search.Slow]
+	onlyRacersWrite bool
+	lanes           int  // several pay if a schedule mostly waits
+	isSlow          bool // see [search.Search.Slow]
 }
 
 // scheduler plays the schedules of one search.
@@ -73,7 +73,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 	m := s.quickly().withIf(playscenes.Parallel, !s.isQuick()).forPurpose(searching)
 	m.sparesJobWorker = true
 	if m.isAlone() {
-		if atOnce, err = s.lanesOfSchedules(ctx); err != nil {
+		if atOnce, err = s.openLanes(ctx, s.work.searchTraits().lanes); err != nil {
 			return nil, err
 		}
 	}

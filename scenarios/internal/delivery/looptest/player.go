@@ -15,8 +15,8 @@ import (
 
 // Play implements [playscenes.Player].
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
-	ctx = s.AmongOthers(ctx)
-	play := func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+	ctx = s.AmongOthers(ctx, scenes)
+	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
 		return s.PlayAlone(ctx, scene, s.Allowed())
 	}
 	endsBatch := func(o *playscenes.Outcome) bool { return o.IsProof() || o.HasWaited() }
@@ -30,7 +30,7 @@ func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscen
 // needOf says what a plan takes. A plan that crashes the server runs alone, and in the only namespace. A plan that ages the data,
 // whose total is watched, or whose loop is serial has its lane to itself.
 func (s *suite) needOf(p *plan.Plan) rig.Need {
-	n := rig.Need{Slots: 1, OwnLane: s.watchesTotal() || s.hasLongLease() || s.isSerial, WaitsForLane: s.isSerial}
+	n := rig.Need{Slots: 1, OwnLane: s.watchesTotal() || s.hasLongLease() || s.isSerial, WaitsForLane: true}
 	n.ClosesOthers = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
 	allSlots := parallelPlans(s.Harness, s.Config)
 	agesSharedLane := !n.OwnLane && slices.ContainsFunc(p.Steps, isClock)

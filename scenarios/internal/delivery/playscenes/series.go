@@ -20,8 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 
 	"github.com/effectonce/effectonce/checker"
@@ -48,38 +46,6 @@ type Player interface {
 	PlayPatiently(ctx context.Context, stuck *Outcome) (*Outcome, error)
 	// Forbid keeps Play and the search from these shortcuts.
 	Forbid(Shortcuts)
-}
-
-// ErrLeftOut ends a plan whose outcome nobody needs, because another one has failed.
-var ErrLeftOut = errors.New("the plan was left out")
-
-// SideBySide runs so many plans at once, in their order. It leaves out those that have not begun after an error or a last outcome.
-func SideBySide(ctx context.Context, scenes []Scene, atOnce int, play func(Scene) (*Outcome, error), isLast func(*Outcome) bool) ([]Outcome, error) {
-	outcomes := make([]Outcome, len(scenes))
-	var plans errgroup.Group
-	var ended atomic.Bool
-	plans.SetLimit(atOnce)
-	for i := range scenes {
-		plans.Go(func() error {
-			outcomes[i].Scene = scenes[i]
-			if ended.Load() {
-				return nil
-			}
-			o, err := play(scenes[i])
-			activity.Of(ctx).CountScene()
-			if errors.Is(err, ErrLeftOut) {
-				return nil
-			}
-			if err == nil {
-				outcomes[i] = *o
-			}
-			if err != nil || (isLast(o) && !scenes[i].FillsTable) {
-				ended.Store(true)
-			}
-			return err
-		})
-	}
-	return outcomes, plans.Wait()
 }
 
 // Series is the plans of one test.
@@ -214,6 +180,9 @@ func (s *Series) playAllScenes(ctx context.Context) (*Outcome, error) {
 	batches, err := s.chosenScenes()
 	if err != nil {
 		return nil, noScenes{err}
+	}
+	if _, waitsInBackground := s.Player.(Waiter); s.isGoingOn && !waitsInBackground { // each batch would take its longest wait
+		batches = [][]Scene{slices.Concat(batches...)}
 	}
 	failure, err := s.playScenes(ctx, batches, WaitsInBackground)
 	if failure == nil && err == nil {

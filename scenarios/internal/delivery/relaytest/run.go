@@ -97,8 +97,8 @@ func (s *suite) Describe(r *checker.Report) {
 
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
-	ctx = s.AmongOthers(ctx)
-	play := func(scene playscenes.Scene) (*playscenes.Outcome, error) {
+	ctx = s.AmongOthers(ctx, scenes)
+	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
 		return s.PlayAlone(ctx, scene, s.Allowed())
 	}
 	return playscenes.SideBySide(ctx, scenes, parallelPlans, play, (*playscenes.Outcome).Violated)

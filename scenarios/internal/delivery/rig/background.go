@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
 // A plan that waits in real time needs no processor. So it runs in a lane of its own, while the test goes on with other plans.
@@ -16,6 +18,8 @@ const (
 	backgroundLanes = 36
 	// weightOnLentServer leaves a quarter of the lanes, because other programs may use that server.
 	weightOnLentServer = 4
+	// weightOfLoop is for the plan of a loop or a relay, whose processes have pools.
+	weightOfLoop = 2
 )
 
 var backgroundRoom = semaphore.NewWeighted(backgroundLanes)
@@ -27,6 +31,7 @@ var ErrNoLane = errors.New("the plan got no namespace of its own")
 type background struct {
 	mu    sync.Mutex
 	plans []*Task
+	aside sync.WaitGroup // see [Rig.stepAside]
 }
 
 // Task is a plan in the background.
@@ -68,6 +73,20 @@ func (r *Rig) inNewLane(ctx context.Context, play func(context.Context, *Lane) e
 		return ErrNoLane
 	}
 	return play(ctx, l)
+}
+
+// stepAside lets a plan that waits for the recovery time go on in the background, if the server has room. A lent server may have
+// none for the plan that starts next.
+func (r *Rig) stepAside(turn *playscenes.Turn) {
+	hasLentServer := r.Upstream != "" && !r.CanCrashServer()
+	if turn == nil || turn.IsGivenUp() || hasLentServer || !backgroundRoom.TryAcquire(weightOfLoop) {
+		return
+	}
+	r.background.aside.Add(1)
+	turn.GiveUp(func() {
+		backgroundRoom.Release(weightOfLoop)
+		r.background.aside.Done()
+	})
 }
 
 // Wait returns the error of the plan.

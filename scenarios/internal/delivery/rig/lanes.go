@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -25,8 +26,8 @@ type Lane struct {
 	closers []func() error
 }
 
-// MostLanes bounds the databases that a test keeps.
-const MostLanes = 4
+// MostLanes bounds the databases in which a test works at once.
+const MostLanes = 8
 
 type lanes struct {
 	First *Lane
@@ -84,7 +85,7 @@ func (l *Lane) Close() (err error) {
 // KeepLanes opens the first of the lanes that last until the test ends. slots limits what runs at once; each plan takes
 // [Need.Slots] of them. setUpLane runs in each new lane, unless it is nil.
 func (r *Rig) KeepLanes(ctx context.Context, slots int, setUpLane func(context.Context, *Lane) error) (err error) {
-	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), slotCount: slots, idle: make(chan *Lane, MostLanes), setUpLane: setUpLane}
+	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), slotCount: slots, idle: make(chan *Lane, MostLanes+backgroundLanes), setUpLane: setUpLane}
 	if r.First, err = r.OpenLane(ctx); err == nil {
 		r.idle <- r.First
 	}
@@ -112,6 +113,11 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 		return nil, nil, err
 	}
 	release := func() { r.slots.Release(int64(n.Slots)) }
+	if n.Slots == r.slotCount {
+		r.background.aside.Wait()
+	} else if turn := playscenes.TurnOf(ctx); turn != nil {
+		release = turn.Hold(release)
+	}
 	if !n.OwnLane {
 		return r.First, release, nil
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 // A stuck program makes each plan wait for the whole recovery time. This file ends the waits of the other plans once one plan has
-// timed out, so that only that plan and its confirmation wait to the end.
+// timed out, so that only that plan and its confirmation wait to the end. A run that fills its table needs each outcome, so there
+// the plans wait side by side.
 
 // recovery is what the plans of one test know of each other's waits.
 type recovery struct {
@@ -24,7 +25,10 @@ type recovery struct {
 type timeoutsBeforeKey struct{}
 
 // AmongOthers marks the context of plans that may be left out once another plan has timed out.
-func (r *Rig) AmongOthers(ctx context.Context) context.Context {
+func (r *Rig) AmongOthers(ctx context.Context, scenes []playscenes.Scene) context.Context {
+	if len(scenes) > 0 && scenes[0].FillsTable {
+		return ctx
+	}
 	return context.WithValue(ctx, timeoutsBeforeKey{}, Locked(&r.recovery.mu, func() int { return r.recovery.timeouts }))
 }
 
@@ -49,6 +53,9 @@ func (r *Rig) SayWaiting(limit time.Duration, until string) {
 // AwaitsRecovery is for each turn of a wait for the recovery time. It tells the user of a long wait, and ends one that another plan has
 // made useless. The caller does not hold Mu.
 func (r *Run) AwaitsRecovery(ctx context.Context, quiet, limit time.Duration, until string) {
+	if quiet > noticeableWait {
+		r.rig.stepAside(playscenes.TurnOf(ctx))
+	}
 	known := &r.rig.recovery
 	before, isAmongOthers := ctx.Value(timeoutsBeforeKey{}).(int)
 	known.mu.Lock()

@@ -17,7 +17,7 @@ func TestOnlyTwoPlansWaitInVain(t *testing.T) {
 	r.Name, r.Config.Progress = "shop", func(line string) { told = append(told, line) }
 	const quiet, limit = 10 * time.Second, 40 * time.Second
 
-	beside, ctx := r.NewRun(nil, nil), r.AmongOthers(t.Context())
+	beside, ctx := r.NewRun(nil, nil), r.AmongOthers(t.Context(), nil)
 	beside.AwaitsRecovery(ctx, quiet, limit, "it goes on")
 	if beside.AwaitsRecovery(ctx, 2*quiet, limit, "it goes on"); beside.Err(ctx) != nil {
 		t.Errorf("no plan has failed yet, but a wait ended with %v", beside.Err(ctx))
