@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
-	cdp "github.com/chromedp/cdproto/page"
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -45,20 +46,20 @@ func startBrowser(t *testing.T) context.Context {
 	if path == "" {
 		t.Skip("Chromium is not installed; on Debian: apt-get install chromium; then add -count=1")
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.WSURLReadTimeout(patience))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.StartTimeout(patience))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium refuses to start for root with it
 	}
 	// The test's own context would kill the browser, and its other processes could still write to the folder.
 	allocator, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
 	t.Cleanup(cancel)
-	ctx, _ := chromedp.NewContext(allocator, chromedp.WithBrowserOption(chromedp.WithDialTimeout(patience)))
+	ctx, _ := chromedp.NewContext(allocator)
 	t.Cleanup(func() {
 		if err := chromedp.Cancel(ctx); err != nil {
 			t.Errorf("close the browser: %v", err)
 		}
 	})
-	if err := chromedp.Run(ctx); err != nil {
+	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("start %s: %v", path, err)
 	}
 	return ctx
@@ -76,29 +77,32 @@ type tab struct {
 // open opens the page of a report in a new tab. fragment is empty or "#call-3".
 func open(t *testing.T, browser context.Context, r *checker.Report, width int64, fragment string) *tab {
 	t.Helper()
-	ctx, closeTab := chromedp.NewContext(browser)
+	p := &tab{T: t}
+	ctx, closeTab := chromedp.NewContext(browser, chromedp.WithListener(p.noteProblem))
 	t.Cleanup(closeTab)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	t.Cleanup(cancel)
-	p := &tab{T: t, ctx: ctx}
-	chromedp.ListenTarget(ctx, func(event any) {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		switch e := event.(type) {
-		case *runtime.EventExceptionThrown:
-			p.problems = append(p.problems, e.ExceptionDetails.Error())
-		case *log.EventEntryAdded:
-			p.problems = append(p.problems, e.Entry.Text)
-		}
-	})
-	p.run(log.Enable(), performance.Enable().WithTimeDomain(performance.EnableTimeDomainThreadTicks),
-		cdp.BringToFront(), // a tab behind another one draws nothing
-		emulation.SetDeviceMetricsOverride(width, height, 1, width == narrow))
+	p.ctx = ctx
+	p.call(log.Enable, cdp.Empty{})
+	p.call(performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks})
+	p.call(cdppage.BringToFront, cdp.Empty{}) // a tab behind another one draws nothing
+	p.call(emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: width, Height: height, DeviceScaleFactor: 1, Mobile: width == narrow})
 	p.load(r, fragment)
 	if *pictures != "" {
 		p.picture(fmt.Sprintf("-%d", width))
 	}
 	return p
+}
+
+func (p *tab) noteProblem(event any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch e := event.(type) {
+	case *runtime.EventExceptionThrown:
+		p.problems = append(p.problems, (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
+	case *log.EventEntryAdded:
+		p.problems = append(p.problems, e.Entry.Text)
+	}
 }
 
 // load writes the page of a report to the disk and opens it from there.
@@ -115,19 +119,35 @@ func (p *tab) load(r *checker.Report, fragment string) {
 	p.run(chromedp.Navigate("file://" + file + fragment))
 }
 
-func (p *tab) run(actions ...chromedp.Action) {
+func (p *tab) run[T any](action chromedp.Action[T]) T {
 	p.Helper()
-	if err := chromedp.Run(p.ctx, actions...); err != nil {
+	result, err := chromedp.Run(p.ctx, action)
+	if err != nil {
 		p.Fatal(err)
 	}
+	return result
+}
+
+// call sends a command of the browser's protocol.
+func (p *tab) call[P, R any](command cdp.Command[P, R], params P) R {
+	p.Helper()
+	result, err := chromedp.Call(p.ctx, command, params)
+	if err != nil {
+		p.Fatal(err)
+	}
+	return result
+}
+
+// execute runs a script in the page, and waits for the promise that it may return.
+func (p *tab) execute(script string) {
+	p.Helper()
+	p.run(chromedp.Evaluate[chromedp.Void](script, chromedp.EvalAwaitPromise))
 }
 
 // value evaluates an expression in the page. The answer is a text.
 func (p *tab) value(expression string) string {
 	p.Helper()
-	var got string
-	p.run(chromedp.Evaluate("String("+expression+")", &got))
-	return got
+	return p.run(chromedp.Evaluate[string]("String(" + expression + ")"))
 }
 
 // reactsWithin is far longer than the page needs to react to a click. Some events, such as that of a new link, come only after it.
@@ -146,7 +166,7 @@ func (p *tab) want(expression, want string) {
 
 func (p *tab) click(selector string) {
 	p.Helper()
-	p.run(chromedp.Click(selector, chromedp.ByQuery))
+	p.run(chromedp.Click(chromedp.CSS(selector)))
 }
 
 func (p *tab) press(keys string) { p.Helper(); p.run(chromedp.KeyEvent(keys)) }
@@ -155,15 +175,11 @@ func (p *tab) press(keys string) { p.Helper(); p.run(chromedp.KeyEvent(keys)) }
 func (p *tab) worked() time.Duration {
 	p.Helper()
 	var seconds float64
-	p.run(chromedp.ActionFunc(func(ctx context.Context) error {
-		metrics, err := performance.GetMetrics().Do(ctx)
-		for _, m := range metrics {
-			if m.Name == "TaskDuration" {
-				seconds = m.Value
-			}
+	for _, m := range p.call(performance.GetMetrics, cdp.Empty{}).Metrics {
+		if m.Name == "TaskDuration" {
+			seconds = m.Value
 		}
-		return err
-	}))
+	}
 	return time.Duration(seconds * float64(time.Second))
 }
 
@@ -180,8 +196,7 @@ func (p *tab) wantNoProblems() {
 // picture writes a screenshot into the folder of the flag -pictures.
 func (p *tab) picture(suffix string) {
 	p.Helper()
-	var png []byte
-	p.run(chromedp.CaptureScreenshot(&png))
+	png := p.run(chromedp.CaptureScreenshot())
 	name := strings.NewReplacer("/", "-", " ", "_").Replace(p.Name()) + suffix + ".png"
 	if err := os.WriteFile(filepath.Join(*pictures, name), png, 0o644); err != nil {
 		p.Fatal(err)

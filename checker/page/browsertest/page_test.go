@@ -12,7 +12,6 @@ import (
 
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -80,9 +79,11 @@ func filters(t *testing.T, ctx context.Context) {
 	p.want(position, "3 of 4")
 	p.click(`#scope button:last-child`)
 	p.want(position, "53 of 200")
-	p.run(chromedp.SetValue("#worker", "3"), chromedp.Evaluate(`document.getElementById('worker').dispatchEvent(new Event('change'))`, nil))
+	p.run(chromedp.SetValue("#worker", "3"))
+	p.execute(`document.getElementById('worker').dispatchEvent(new Event('change'))`)
 	p.want(`document.getElementById('found').textContent`, "48 found")
-	p.run(chromedp.SetValue("#kind", "begin"), chromedp.Evaluate(`document.getElementById('kind').dispatchEvent(new Event('change'))`, nil))
+	p.run(chromedp.SetValue("#kind", "begin"))
+	p.execute(`document.getElementById('kind').dispatchEvent(new Event('change'))`)
 	p.want(`document.getElementById('found').textContent`, "24 found")
 	p.press("/")
 	p.press("order-2")
@@ -98,12 +99,13 @@ func filters(t *testing.T, ctx context.Context) {
 func copies(t *testing.T, ctx context.Context) {
 	r := staleOwner(t)
 	p := open(t, ctx, r, wide, "")
-	p.run(browser.GrantPermissions([]browser.PermissionType{browser.PermissionTypeClipboardReadWrite, browser.PermissionTypeClipboardSanitizedWrite}))
+	for _, name := range []string{"clipboard-read", "clipboard-write"} {
+		p.call(browser.SetPermission, browser.SetPermissionParams{Permission: &browser.PermissionDescriptor{Name: name}, Setting: browser.PermissionSettingGranted})
+	}
 	for of, want := range map[string]string{"command": r.RunAgain, "plan": r.Plan, "text": r.Explain() + "\nrun again: " + r.RunAgain + "\n"} {
 		p.click(`[data-copy=` + of + `]`)
 		p.run(chromedp.WaitVisible(`//button[text()="Copied"]`))
-		var got string
-		p.run(chromedp.Evaluate(`navigator.clipboard.readText()`, &got, chromedp.EvalAsValue, awaited))
+		got := p.run(chromedp.Evaluate[string](`navigator.clipboard.readText()`, chromedp.EvalAwaitPromise))
 		if got != want {
 			t.Errorf("%s: copied %q, want %q", of, got, want)
 		}
@@ -120,7 +122,7 @@ func hostileID(t *testing.T, ctx context.Context) {
 		p.want(`document.querySelector('[onclick], [onerror]')`, "null")
 		p.want(heading, "#3 commit-effect")
 		p.wantNoProblems()
-		p.run(chromedp.Evaluate(`document.body.append(Object.assign(document.createElement('script'), { textContent: 'hacked = 1' }))`, nil))
+		p.execute(`document.body.append(Object.assign(document.createElement('script'), { textContent: 'hacked = 1' }))`)
 		p.want("typeof hacked", "undefined") // the policy blocks even a script that got in
 	}
 }
@@ -134,7 +136,7 @@ func lightAndDark(t *testing.T, ctx context.Context) {
 		passed := &checker.Report{Scenario: "handler", Verdict: checker.Pass, HandWritten: []string{`the request "BEGIN" was lost`, "a worker crashed"}}
 		for _, r := range []*checker.Report{golden(t, "stale_commit_and_the_owners_commit_both_wrote"), golden(t, "lost_complete_that_was_applied"), doubled(t), lost(t), recorded(t, "other_connection"), passed, withFindings(t, "wrapper")} {
 			p := open(t, ctx, r, wide, "")
-			p.run(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
+			p.call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 			p.want("getComputedStyle(document.body).backgroundColor", background)
 			p.want(string(script), "") // texts that are hard to read
 			if *pictures != "" {
@@ -156,12 +158,12 @@ func manyCalls(t *testing.T, ctx context.Context) {
 	p.want(position, "1 of 10,000")
 	opened := p.worked()
 	const frames = 100
-	p.run(chromedp.Evaluate(fmt.Sprintf(`(async () => {
+	p.execute(fmt.Sprintf(`(async () => {
 		for (let i = 0; i < %d; i++) {
 			document.getElementById('timeline').scrollLeft += 300;
 			await new Promise(requestAnimationFrame);
 		}
-	})()`, frames), nil, awaited))
+	})()`, frames))
 	frame := (p.worked() - opened) / frames
 	if t.Logf("the browser worked for %v, and for %v at each frame", opened, frame); opened > toOpen || frame > toFrame {
 		t.Errorf("want at most %v, and %v at each frame", toOpen, toFrame)
@@ -237,7 +239,7 @@ func wholeLog(t *testing.T, ctx context.Context) {
 	p := open(t, ctx, r, wide, "#call-2")
 	p.want(`document.querySelector('#story :target .event').textContent`, "worker 2receives the message delivery 2")
 	p.want(isOpen, "false")
-	p.run(chromedp.Focus("#whole summary", chromedp.ByQuery))
+	p.run(chromedp.Focus(chromedp.CSS("#whole summary")))
 	p.press(kb.Enter)
 	p.want(isOpen, "true")
 	p = open(t, ctx, r, wide, "#call-3")
@@ -248,18 +250,18 @@ func wholeLog(t *testing.T, ctx context.Context) {
 func withoutScripts(t *testing.T, ctx context.Context) {
 	r := recorded(t, "other_connection")
 	p := open(t, ctx, r, wide, "")
-	p.run(emulation.SetScriptExecutionDisabled(true))
+	p.call(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	p.load(r, "")
 	p.want(`document.documentElement.className`, "")
 	for _, media := range []string{"screen", "print"} {
-		p.run(emulation.SetEmulatedMedia().WithMedia(media))
+		p.call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: media})
 		p.want(`['findings', 'story', 'text'].filter(id => document.getElementById(id).checkVisibility())`, "findings,story")
 	}
 }
 
 func prints(t *testing.T, ctx context.Context) {
 	p := open(t, ctx, staleOwner(t), wide, "")
-	p.run(emulation.SetEmulatedMedia().WithMedia("print"))
+	p.call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"})
 	p.want(`[...document.querySelectorAll('#text, #timeline')].every(part => part.checkVisibility())`, "true")
 	p.want(`[...document.querySelectorAll('#tools, .run button')].some(part => part.checkVisibility())`, "false")
 	if *pictures != "" {
@@ -286,6 +288,3 @@ func allHistories(t *testing.T, ctx context.Context) {
 		p.wantNoProblems()
 	}
 }
-
-// awaited lets an evaluation wait for its promise.
-func awaited(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }

@@ -39,6 +39,7 @@ func traceIsRead(t *testing.T, browser context.Context) {
 	}
 	ctx, closeTab := chromedp.NewContext(browser)
 	defer closeTab()
+	p := &tab{T: t, ctx: ctx}
 	for _, c := range []struct {
 		report *checker.Report
 		want   string // for each worker, the slices with the instants, and the leases
@@ -50,15 +51,13 @@ func traceIsRead(t *testing.T, browser context.Context) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var got string
-		if err := chromedp.Run(ctx, chromedp.Navigate("file://"+viewer), chromedp.Evaluate(fmt.Sprintf(`(() => {
+		p.run(chromedp.Navigate("file://" + viewer))
+		got := p.run(chromedp.Evaluate[string](fmt.Sprintf(`(() => {
 			const model = new tr.Model();
 			new tr.importer.Import(model).importTraces([%q]);
 			const threads = model.getAllThreads().map(thread => [thread.userFriendlyName, thread.sliceGroup.length, thread.asyncSliceGroup.length].join(' '));
 			return [...model.importWarnings.map(warning => warning.message), ...threads].join();
-		})()`, trace), &got)); err != nil {
-			t.Fatal(err)
-		}
+		})()`, trace)))
 		if got != c.want {
 			t.Errorf("the viewer reads %q, want %q", got, c.want)
 		}
