@@ -1,5 +1,7 @@
 package redisserver
 
+//lint:file-ignore SA1019 the oldest go-redis that the kit supports has no other iterator
+
 import (
 	"context"
 	"errors"
