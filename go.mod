@@ -3,6 +3,7 @@ module github.com/effectonce/effectonce
 go 1.27.0
 
 require (
+	github.com/DataDog/go-sqllexer v0.2.7
 	github.com/Shopify/toxiproxy/v2 v2.13.0
 	github.com/alicebob/miniredis/v2 v2.41.0
 	github.com/anishathalye/porcupine v1.3.1

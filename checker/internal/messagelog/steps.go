@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/sqltext"
 )
 
 // Step is an event of a log, with what became of its write. Package tell adds its text and its marks, on which no verdict rests.
@@ -113,15 +114,7 @@ func (e *Step) IsDeletion() bool { return isOneOf(e.Verb(), "DELETE", "DEL", "UN
 func (e *Step) IsAborted() bool { return strings.HasSuffix(e.Reply(), "QUEUED, nil") }
 
 // Table returns the table that an SQL statement writes, without schema and quotes. It is empty for other requests.
-func (e *Step) Table() string {
-	match := writesRows.FindStringSubmatch(e.Request())
-	if match == nil {
-		return ""
-	}
-	qualified := match[len(match)-1]
-	name := qualified[strings.LastIndex(qualified, ".")+1:]
-	return strings.Trim(name, "\"`")
-}
+func (e *Step) Table() string { return sqltext.FirstWrite(e.Request()).Table }
 
 // HasWord reports whether a request has a word, such as a keyword or a table. It ignores case.
 func (e *Step) HasWord(word string) bool {
@@ -198,7 +191,6 @@ func RedisCommand(command string) (verb string, words []string) {
 }
 
 var (
-	writesRows          = regexp.MustCompile(`(?i)(?:^|[;()])\s*(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|COPY)\s+(?:(?:IGNORE|INTO|FROM|ONLY)\s+)*([^\s(;]+)`)
 	selectsFromFunction = regexp.MustCompile(`(?i)\bFROM\s+[\w."]+\s*\(`)
 	changesNothing      = regexp.MustCompile(`^((INSERT 0|UPDATE|DELETE|MERGE) 0$|OK, 0 rows|0 rows|1 row: (false|0)$|error |` + model.NoReply + `)`)
 )
@@ -212,7 +204,7 @@ func requestAndReply(e *model.DeliveryEvent) (request, reply string) {
 // IsWrite reports whether an event is an SQL statement that may have changed a row.
 func IsWrite(e *model.DeliveryEvent) bool {
 	request, reply := requestAndReply(e)
-	return e.What == model.Statement && writesRows.MatchString(request) && !changesNothing.MatchString(reply)
+	return e.What == model.Statement && !changesNothing.MatchString(reply) && sqltext.FirstWrite(request).Table != ""
 }
 
 // Line is the text with all that belongs to it, such as "c2 tx1: DELETE FROM jobs → DELETE 1 [rolled back]".

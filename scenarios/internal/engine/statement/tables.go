@@ -6,14 +6,13 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/model/sqltext"
 )
 
 var (
 	sources = regexp.MustCompile(`\b(?:from|join)\s+([^\s;)]+)`)
 	// listsTables matches a FROM with a comma, whose further tables sources would miss.
 	listsTables = regexp.MustCompile(`\bfrom\b.*,|\btable\b`)
-	// writtenTable finds the main part of a statement that may begin with WITH.
-	writtenTable = regexp.MustCompile(`(?i)(?:^|[()]\s*)((?:INSERT INTO|UPDATE|DELETE FROM) [\w."]+)`)
 )
 
 // Mentions reports whether a statement names a table or a column, with its schema or without.
@@ -62,20 +61,10 @@ func MayRead(text, table, column string) bool {
 
 // NameWithTable is [Name] for writes that are long and alike, such as those of a queue.
 func NameWithTable(r *proxy.Request) string {
-	if found := writtenTable.FindStringSubmatch(r.Text); found != nil && r.Protocol != proxy.Redis {
-		return found[1]
+	if write := sqltext.FirstWrite(r.Text); write.Table != "" && r.Protocol != proxy.Redis {
+		return write.Words
 	}
 	return Name(r)
-}
-
-// WrittenTable returns the table that an SQL statement writes, without its schema. It is empty if that is not known.
-func WrittenTable(text string) string {
-	found := writtenTable.FindStringSubmatch(text)
-	if found == nil {
-		return ""
-	}
-	name := found[1][strings.LastIndexAny(found[1], " .")+1:]
-	return strings.Trim(name, `"`)
 }
 
 // ChangedNoRow trusts the server's count only for a plain statement, because it leaves out the rows of a WITH.

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/sqltext"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	request "github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -109,8 +110,8 @@ func (s *Statement) findWrite() {
 	if s.sql == "" {
 		return
 	}
-	s.Table = request.WrittenTable(s.sql)
-	s.IsWrite = s.Table != "" || slices.Contains([]string{"INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE"}, request.Verb(s.sql))
+	s.Table = sqltext.FirstWrite(s.sql).Table
+	s.IsWrite = s.Table != ""
 }
 
 // MethodOf names the function of the store that a call of this kind runs.
