@@ -79,6 +79,26 @@ func TestLateJobExcusesSecondRunOfItsSuccessor(t *testing.T) {
 	})
 }
 
+func TestHeldMarkOfJobExcusesRepeat(t *testing.T) {
+	const (
+		first, next = "m1 delivery=1001 w1 ", "m1 delivery=1002 w2 "
+		claims      = `statement writes=kept "UPDATE jobs SET token = ? → UPDATE 1"; `
+		marks       = first + `statement "UPDATE jobs SET state = ? → UPDATE 0"; `
+		works       = enqueuer + "delivered; " + enqueuer + "acknowledged; " + first + "job-begins; " + first + claims + first + "effect; "
+		passes      = enqueuer + `time-passes "1m"; `
+		takesOver   = next + "job-begins; " + next + claims
+		repeats     = next + "effect"
+	)
+	checkRules(t, judgedLoop, []ruleCase{
+		{"the kit has held the mark", works + passes + takesOver + marks + repeats, ruleForgiven},
+		{"no time has passed", works + takesOver + marks + repeats, ruleDoubled},
+		{"no mark", works + passes + takesOver + repeats, ruleDoubled},
+		{"no mark, and the same worker takes over", works + passes + first + claims + first + "effect", ruleDoubled},
+		{"the mark has failed before the pause", works + marks + passes + takesOver + marks + repeats, ruleDoubled},
+		{"the mark waits for a later batch", works + passes + takesOver + repeats + "; " + strings.TrimSuffix(marks, "; "), ruleDoubled},
+	})
+}
+
 const (
 	enqueuer, worker = "m1 delivery=1 w1 ", "m1 delivery=1001 w2 "
 	enqueues         = enqueuer + "delivered; " + enqueuer + `statement "LPUSH jobs ? → 1"; ` + enqueuer + "acknowledged; "

@@ -76,6 +76,9 @@ func (s *sharedFaults) timePassed(at time.Duration) {
 		if !isPastEffect {
 			d.CutOff = min(d.CutOff, at)
 		}
+		if last, _ := d.Last(model.Statement, model.EffectApplied); last.What == model.EffectApplied {
+			d.agedAfterEffect = append(d.agedAfterEffect, at)
+		}
 	}
 	s.activeJobs = map[*Delivery]bool{}
 }

@@ -25,6 +25,8 @@ type Delivery struct {
 	Events       []model.DeliveryEvent
 
 	mayHaveDeadConnection bool // see [deadConnections]
+	// agedAfterEffect has the moments at which time passed while the last thing that a job had done was its effect.
+	agedAfterEffect []time.Duration
 
 	shared               *workerFaults
 	sharedFrom, sharedTo int // the part of shared.broken during which it was open

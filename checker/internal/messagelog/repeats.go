@@ -75,7 +75,8 @@ func (m *Message) isUnavoidableIf(afterAck bool, r Repeat, lease time.Duration) 
 		return false
 	case a.IsJob || b.IsJob: // one worker may run a job several times, and its lease is not the handler's
 		secondWasCutOff := b.Begun < first.At && b.CutOff <= second.At
-		return a.brokenBetween(first.At, second.At) || a.CutOff <= second.At || secondWasCutOff
+		markWasHeld := a != b && a.wasHeldAtMark(first.At, second.At)
+		return a.brokenBetween(first.At, second.At) || a.CutOff <= second.At || secondWasCutOff || markWasHeld
 	case m.Facts.Has(model.OfMiddleware):
 		return m.couldNotSave(r, lease)
 	case afterAck:
@@ -88,6 +89,15 @@ func (m *Message) isUnavoidableIf(afterAck bool, r Repeat, lease time.Duration) 
 		return false
 	}
 	return m.LostClaim(a, second.At, lease) || m.LostClaim(b, first.At, lease)
+}
+
+// wasHeldAtMark reports whether time has passed between the effect of a job and its next request, all within this time. The kit holds
+// the requests of jobs while it ages their claims, so that hold has outlasted the lease.
+func (d *Delivery) wasHeldAtMark(from, to time.Duration) bool {
+	return slices.ContainsFunc(d.agedAfterEffect, func(aged time.Duration) bool {
+		followsPause := func(e model.DeliveryEvent) bool { return e.What == model.Statement && aged <= e.At && e.At <= to }
+		return from <= aged && slices.ContainsFunc(d.Events, followsPause)
+	})
 }
 
 var HTTPRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
