@@ -100,6 +100,9 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 // verify runs plans until enough happened or one fails, and reports.
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	ctx, meter := activity.New(zones.WithSessions(ctx))
+	if say := c.Progress; say != nil {
+		c.Progress = func(line string) { say(inert(line)) }
+	}
 	defer tellProgress(meter, t.Harness, c)()
 	r, spoiled, err := interference.Run(ctx, func(ctx context.Context) (checker.Report, error) { return keepViolation(ctx, t, c) })
 	if spoiled != "" {
@@ -112,9 +115,10 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 	err = addProgress(ctx, meter, &r, err)
 	r.Stated = append(c.Stated(), r.Stated...)
 	hideSecrets(&r)
+	r.Limit = inert(r.Limit)
 	noteCause(ctx, c, &r)
 	demandComplete(c, &r)
-	return r, textfile.Shorten(secrets.Mask(err))
+	return r, textfile.Shorten(withInertText(secrets.Mask(err)))
 }
 
 // tierOf is empty for a store, which has several tiers.
