@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
@@ -43,11 +44,33 @@ func Read(fsys fs.FS) (*Folder, error) {
 	if names == nil {
 		return nil, errors.New("the folder has no *.sql file that migrates up")
 	}
+	if err := checkLayout(listed, names); err != nil {
+		return nil, fmt.Errorf("%w, so the kit cannot tell which files run in which order; name the folder with the migrations, "+
+			"or call your migration tool in Migrated", err)
+	}
 	files, err := readAll(fsys, names)
 	if err != nil {
 		return nil, err
 	}
 	return &Folder{Files: withVersionTable(fromSnapshot(files)), Skipped: skipped(listed, names)}, nil
+}
+
+// checkLayout refuses chosen files that are no sequence. Only a folder with a version tells two files of one name apart.
+func checkLayout(listed, chosen []string) error {
+	if slices.ContainsFunc(listed, func(name string) bool { return path.Base(name) == "sqitch.plan" }) {
+		return errors.New("the folder has a plan of Sqitch")
+	}
+	byBase := map[string]string{}
+	for _, name := range chosen {
+		if strings.ContainsFunc(path.Dir(name), unicode.IsDigit) {
+			continue
+		}
+		if other, isTaken := byBase[path.Base(name)]; isTaken {
+			return fmt.Errorf("the folder has both %s and %s", other, name)
+		}
+		byBase[path.Base(name)] = name
+	}
+	return nil
 }
 
 // list returns the files of the first levels, without hidden ones and those that undo a migration. Unlike fs.WalkDir, it follows links.

@@ -45,3 +45,20 @@ func TestErrorOfLongStatementIsShort(t *testing.T) {
 		t.Errorf("the error has %d bytes: %.100v", len(err.Error()), err)
 	}
 }
+
+func TestUnknownLayoutIsRefused(t *testing.T) {
+	for names, want := range map[string]string{
+		"sqitch.plan deploy/users.sql deploy/orders.sql":     "a plan of Sqitch",
+		"deploy/users.sql revert/users.sql verify/users.sql": "both deploy/users.sql and verify/users.sql",
+		"mysql/1_users.sql postgres/1_users.sql":             "both mysql/1_users.sql and postgres/1_users.sql",
+	} {
+		folder := fstest.MapFS{}
+		for name := range strings.FieldsSeq(names) {
+			folder[name] = &fstest.MapFile{}
+		}
+		_, err := sqlscript.Read(folder)
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "Migrated") {
+			t.Errorf("%s: %v", names, err)
+		}
+	}
+}
