@@ -40,14 +40,14 @@ type Difference = config.Difference
 // The differences.
 const (
 	OtherBody  = config.OtherBody
-	OtherRoute = config.OtherRoute // /payments and /refunds, and also /payments/1/refunds and /payments/2/refunds
+	OtherRoute = config.OtherRoute // the path, a parameter in it, the query or the method
 	OtherUser  = config.OtherUser  // the header Authorization
 )
 
 // KeepsApart says that a [Middleware] tells such requests apart, although they have the same key. The second one must run, or get
 // a status other than 2xx. That is the default for OtherUser. For the others, a test without this option only says what happened.
 //
-// The other routes are /refunds, /payments/1/refunds and /payments/2/refunds.
+// The other routes are /refunds, /payments/1/refunds, /payments/2/refunds, /payments with a query, and PATCH /payments.
 func KeepsApart(differences ...Difference) Option {
 	return func(c *config.Config) { c.KeptApart = append(c.KeptApart, differences...) }
 }

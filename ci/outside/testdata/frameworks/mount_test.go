@@ -91,7 +91,7 @@ func TestGinKeyWithFullPath(t *testing.T) {
 	scope := func(c *gin.Context) { c.Request.Header.Set(keyHeader, c.FullPath()+" "+c.GetHeader(keyHeader)) }
 	scoped := func(k Keys, endpoint http.Handler) http.Handler { return ginWith(scope, k.Gin, gin.WrapH(endpoint)) }
 	r := explore(t, scoped, false, scenarios.Only(scenarios.Handwritten))
-	wantLine(t, r.Observed, "path parameter gets the first response; another route or user runs")
+	wantLine(t, r.Observed, "path parameter or query gets the first response; another route or user runs")
 }
 
 func TestEcho(t *testing.T) {

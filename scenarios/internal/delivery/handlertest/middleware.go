@@ -98,7 +98,7 @@ func (s *httpServer) send(ctx context.Context, d *delivery, m adapters.Message, 
 		edit(r)
 	}
 	r.RequestURI = r.URL.RequestURI()
-	e.request = fmt.Sprint(r.RequestURI, r.Header, d.content(m).body)
+	e.request = fmt.Sprint(r.Method, r.RequestURI, r.Header, d.content(m).body)
 	if !d.execution.suite.http.keepsContext {
 		number := strconv.FormatInt(s.lastNumber.Add(1), 10)
 		r.Header.Set(exchangeHeader, number)
@@ -123,10 +123,10 @@ func (s *httpServer) send(ctx context.Context, d *delivery, m adapters.Message, 
 }
 
 // requestContent is what a request has beside its key.
-type requestContent struct{ path, user, body string }
+type requestContent struct{ method, path, user, body string }
 
 func (c requestContent) request(ctx context.Context, key string) *http.Request {
-	r := httptest.NewRequestWithContext(ctx, http.MethodPost, c.path, bytes.NewBufferString(c.body))
+	r := httptest.NewRequestWithContext(ctx, c.method, c.path, bytes.NewBufferString(c.body))
 	r.Header.Set("Idempotency-Key", key)
 	r.Header.Set("Authorization", "Bearer "+c.user)
 	r.Header.Set("Content-Type", "application/json")

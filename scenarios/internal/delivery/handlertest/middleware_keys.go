@@ -62,21 +62,24 @@ func (d *delivery) keys() *clientKeys {
 type keyReuse struct {
 	part       string
 	difference config.Difference
-	// The paths of the two requests, and the user of the second one.
-	firstPath, otherPath, otherUser string
+	// The paths of the two requests, each with its query. The user and the method are those of the second one.
+	firstPath, otherPath, otherUser, otherMethod string
 }
 
 const (
-	usualPath = "/payments"
-	usualUser = "user1"
+	usualPath   = "/payments"
+	usualUser   = "user1"
+	usualMethod = http.MethodPost
 )
 
 func allReuses() []keyReuse {
 	return []keyReuse{
-		{"body", config.OtherBody, usualPath, usualPath, usualUser},
-		{"route", config.OtherRoute, usualPath, "/refunds", usualUser},
-		{"path parameter", config.OtherRoute, "/payments/1/refunds", "/payments/2/refunds", usualUser},
-		{"user", config.OtherUser, usualPath, usualPath, "user2"},
+		{"body", config.OtherBody, usualPath, usualPath, usualUser, usualMethod},
+		{"route", config.OtherRoute, usualPath, "/refunds", usualUser, usualMethod},
+		{"path parameter", config.OtherRoute, "/payments/1/refunds", "/payments/2/refunds", usualUser, usualMethod},
+		{"query", config.OtherRoute, usualPath + "?order=1", usualPath + "?order=2", usualUser, usualMethod},
+		{"method", config.OtherRoute, usualPath, usualPath, usualUser, http.MethodPatch},
+		{"user", config.OtherUser, usualPath, usualPath, "user2", usualMethod},
 	}
 }
 
@@ -122,15 +125,15 @@ func (d *delivery) content(m adapters.Message) requestContent {
 	r, role := reuseIn(x.Plan, d.parts[0].message)
 	switch {
 	case role == "":
-		return requestContent{usualPath, usualUser, string(m.Body)}
+		return requestContent{usualMethod, usualPath, usualUser, string(m.Body)}
 	case role == firstRequest:
-		return requestContent{r.firstPath, usualUser, string(m.Body)}
+		return requestContent{usualMethod, r.firstPath, usualUser, string(m.Body)}
 	case r.difference != config.OtherBody:
-		return requestContent{r.otherPath, r.otherUser, string(x.messages.All[0].Body)}
+		return requestContent{r.otherMethod, r.otherPath, r.otherUser, string(x.messages.All[0].Body)}
 	case x.suite.Config.MessageBody != nil:
-		return requestContent{r.otherPath, r.otherUser, string(m.Body)}
+		return requestContent{r.otherMethod, r.otherPath, r.otherUser, string(m.Body)}
 	}
-	return requestContent{r.otherPath, r.otherUser, strings.Replace(string(m.Body), `"amount": 1`, `"amount": 2`, 1)}
+	return requestContent{r.otherMethod, r.otherPath, r.otherUser, strings.Replace(string(m.Body), `"amount": 1`, `"amount": 2`, 1)}
 }
 
 // learnReuses tries each reuse, and says in one line what has happened.
@@ -173,7 +176,9 @@ func (s *suite) tryReusedKey(ctx context.Context, r keyReuse) (result string, er
 			return nil
 		}
 		result = "was not tried, because " + whyNot
-		s.askAboutReuse(r, whyNot)
+		if r.otherMethod == usualMethod { // a route with one method has no other request to confuse
+			s.askAboutReuse(r, whyNot)
+		}
 		return nil
 	})
 	return result, err
