@@ -61,12 +61,44 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at T
 	unexplained := max(0, slices.Index(explained[closestSet], false))
 	wrongTables := differences(parts[unexplained], o.parts(closest)[unexplained], at.Aged)
 	finding := o.finding(found, closest, start, wrongTables, at.Aged)
-	return o.blame(finding, found, start, n, due), false, nil
+	isHalf := false
+	if finding.What == model.ResultBeyond {
+		isHalf, err = o.isPartOfClean(ctx, found, start, n, finding.Message, at)
+	}
+	return blame(finding, found, start, due, isHalf), false, err
+}
+
+// isPartOfClean reports whether a message has had a part of its effects, and no watch exceeds the whole clean result. The part need
+// not be a prefix, because code may go on to its second effect after the first one has failed.
+func (o *Oracle) isPartOfClean(ctx context.Context, found, start Result, n, message int, at Timeline) (bool, error) {
+	if o.isHalf(found, n, message) {
+		return true, nil
+	}
+	var all []int
+	for k := range n {
+		all = append(all, k+1)
+	}
+	whole, err := o.cleanResult(ctx, n, all)
+	if whole == nil || err != nil {
+		return false, err
+	}
+	whole = o.withoutDrift(whole, at)
+	hasBegun, isShort := false, false
+	for i, t := range found {
+		isWhole := !slices.Contains(differences(found, whole, at.Aged), i)
+		if !isWhole && t.deviation(whole[i], start[i], at.Aged).What == model.ResultBeyond {
+			return false, nil
+		}
+		if t.belongsTo(message, n) {
+			hasBegun = hasBegun || !t.equal(start[i])
+			isShort = isShort || !isWhole
+		}
+	}
+	return hasBegun && isShort, nil
 }
 
 // blame returns the events for a wrong result. One message carries the finding e.
-func (o *Oracle) blame(e model.DeliveryEvent, found, start Result, n int, due []int) (events []model.DeliveryEvent) {
-	isHalf := e.What == model.ResultBeyond && o.isHalf(found, n, e.Message)
+func blame(e model.DeliveryEvent, found, start Result, due []int, isHalf bool) (events []model.DeliveryEvent) {
 	if len(due) > 0 && !slices.Contains(due, e.Message) && !isHalf {
 		e.Message = due[0]
 	}

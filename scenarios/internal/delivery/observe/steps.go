@@ -110,9 +110,12 @@ func (o *Oracle) IsHalf(found Result) bool { return o.isHalf(o.mask.apply(found)
 
 // isHalf reports whether the tables of a message are as a clean delivery has them between two of its requests.
 func (o *Oracle) isHalf(found Result, n, message int) bool {
-	own := slices.DeleteFunc(slices.Clone(found), func(t table) bool {
-		isTotalOfOne := t.message == 0 && n <= 1
-		return t.message != message && !isTotalOfOne
-	})
+	own := slices.DeleteFunc(slices.Clone(found), func(t table) bool { return !t.belongsTo(message, n) })
 	return slices.ContainsFunc(o.intermediateResults, own.nameless().Equal)
+}
+
+// belongsTo reports whether only this one of n messages changes the table.
+func (t table) belongsTo(message, n int) bool {
+	isTotalOfOne := t.message == 0 && n <= 1
+	return t.message == message || isTotalOfOne
 }
