@@ -41,12 +41,16 @@ func (l *link) noteBucketRequest(f frame) {
 	}
 }
 
-const operationHeader = "KV-Operation" // marks a key as deleted
+// Each of these headers says that the key of a bucket is gone.
+const (
+	OperationHeader = "KV-Operation"       // a client has deleted it
+	MarkerHeader    = "Nats-Marker-Reason" // it has expired
+)
 
 func nameOfWrite(bucket string, headers []byte) string {
 	const expectedRevision = "Nats-Expected-Last-Subject-Sequence: "
 	switch {
-	case bytes.Contains(headers, []byte(operationHeader)):
+	case bytes.Contains(headers, []byte(OperationHeader)):
 		return "DEL " + bucket
 	case bytes.Contains(headers, []byte(expectedRevision+"0"+newline)):
 		return "CREATE " + bucket
@@ -74,8 +78,9 @@ func (r bucketRequest) summarize(reply frame) string {
 	}
 	isJSON := json.Unmarshal(reply.payload, &answer) == nil
 	isOfAPI := !r.isRead || strings.HasPrefix(answer.Type, "io.nats.jetstream")
+	isGone := bytes.Contains(reply.headers, []byte(OperationHeader)) || bytes.Contains(reply.headers, []byte(MarkerHeader))
 	switch {
-	case bytes.HasPrefix(reply.headers, []byte("NATS/1.0 404")), bytes.Contains(reply.headers, []byte(operationHeader)):
+	case bytes.HasPrefix(reply.headers, []byte("NATS/1.0 404")), isGone:
 		return "nil"
 	case bytes.HasPrefix(reply.headers, []byte("NATS/1.0 503")):
 		return "error 503: no responders"

@@ -84,7 +84,7 @@ func (b *broker) copiesIn(ctx context.Context, stream jetstream.Stream) (all []a
 func copyAt(ctx context.Context, stream jetstream.Stream, sequence uint64, read nats.Read) (_ adapters.Elsewhere, subject string, _ error) {
 	m, err := stream.GetMsg(ctx, sequence)
 	switch {
-	case err == nil && m.Header.Get("KV-Operation") != "": // it marks the key of a bucket as deleted
+	case err == nil && cmp.Or(m.Header.Get(nats.OperationHeader), m.Header.Get(nats.MarkerHeader)) != "":
 		return adapters.Elsewhere{}, "", jetstream.ErrMsgNotFound
 	case err == nil:
 		return adapters.Elsewhere{Body: m.Data, Labels: fmt.Append(nil, m.Subject, " ", m.Header), ReadAt: read.At}, m.Subject, nil

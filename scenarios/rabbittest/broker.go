@@ -60,8 +60,10 @@ func (b *broker) runDeclare() error {
 	return b.declare(ch)
 }
 
-// Lease names the deadline after which the server closes the channel of an unacknowledged message.
-func (b *broker) Lease(context.Context) string { return "the server's consumer_timeout" }
+// Lease names when the server takes an unacknowledged message back. From RabbitMQ 4.3, a classic queue has no timeout for that.
+func (b *broker) Lease(context.Context) string {
+	return "the life of the channel, or the consumer_timeout of a queue that has one"
+}
 
 func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, error) {
 	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})

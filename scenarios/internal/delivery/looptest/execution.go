@@ -290,7 +290,7 @@ func (x *execution) lockPublished() {
 }
 
 // maxCountedRepeats is how often the same thing may happen to a message and count as progress. Beyond it the loop goes round in circles.
-const maxCountedRepeats = 8
+const maxCountedRepeats = playscenes.MostLoggedAttempts
 
 // noteProgress is [rig.Run.OnEvent].
 func (x *execution) noteProgress(e *model.DeliveryEvent) {

@@ -20,10 +20,10 @@ func causesMetBy(message string, whole *model.DeliveryLog) (faults, circumstance
 		model.RefusedCommit, model.UnseenCommit, model.OffsetsReset, model.BrokerDisturbed,
 		model.PublishHeld, model.PublishRefused, model.PublishUnseen,
 	}
-	if !slices.Contains(faults, model.Race) { // otherwise the end of a session has only started that race
-		faultsOfBroker = append(faultsOfBroker, model.SessionOver)
-	}
-	if slices.ContainsFunc(faultsOfBroker, l.Has) {
+	// Without a message, an ack timeout has only run out because the loop left something open. Beside a race, it has started that.
+	isPlannedTimeout := func(e model.DeliveryEvent) bool { return e.What == model.SessionOver && e.Message > 0 }
+	hasLostSession := slices.ContainsFunc(l.Events, isPlannedTimeout) && !slices.Contains(faults, model.Race)
+	if hasLostSession || slices.ContainsFunc(faultsOfBroker, l.Has) {
 		faults = slices.Insert(faults, 0, rows.BrokerFault)
 	}
 

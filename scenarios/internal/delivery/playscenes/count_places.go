@@ -163,6 +163,9 @@ func (s *Series) whyNotTried(cause model.Cause, c *sceneCount, r *checker.Report
 	return "the kit does not try that in this kind of test"
 }
 
+// MostLoggedAttempts is how many attempts at one message the log of a loop or a relay shows. Beyond that the code goes round in circles.
+const MostLoggedAttempts = 8
+
 // deadLetters counts the messages that the code has put aside. That is no harm, but such a message may have had no effect.
 type deadLetters struct{ messages, fewestFailures int }
 
@@ -194,6 +197,8 @@ func (d deadLetters) remarks() []string {
 	switch {
 	case d.messages == 0:
 		return nil
+	case d.fewestFailures >= MostLoggedAttempts:
+		return []string{fmt.Sprintf("%d put aside after many failures", d.messages)}
 	case d.fewestFailures == 1:
 		return []string{fmt.Sprintf("%d put aside, one of them after a single failure", d.messages)}
 	}

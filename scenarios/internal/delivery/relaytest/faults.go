@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -74,9 +75,6 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 	return p.IsDead(), nil
 }
 
-// maxLoggedSends is how often the log shows one event on its way. Beyond that the relay goes round in circles.
-const maxLoggedSends = 8
-
 // noteSent logs the events in a publish, and returns the fault that hits it; nil: none does.
 func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault) {
 	x.Mu.Lock()
@@ -92,7 +90,7 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 			e.sentAt = time.Now()
 			x.noteProgress()
 		}
-		if e.sends <= maxLoggedSends {
+		if e.sends <= playscenes.MostLoggedAttempts {
 			x.Add(p.step(e, model.PublishSent))
 		}
 		for _, f := range e.faults {

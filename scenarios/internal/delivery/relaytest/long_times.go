@@ -73,7 +73,7 @@ func (x *execution) refusesInOutage(ctx context.Context, p *process, content []b
 	x.Mu.Lock()
 	isDown := x.isDown
 	for _, e := range x.eventsIn(content) {
-		if isDown && e.sends <= maxLoggedSends {
+		if isDown && e.sends <= playscenes.MostLoggedAttempts {
 			x.Add(p.step(e, model.PublishRefused))
 		}
 	}

@@ -1,8 +1,10 @@
 package rig
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,5 +35,42 @@ func TestOnlyTwoPlansWaitInVain(t *testing.T) {
 	confirmation := r.NewRun(nil, nil)
 	if confirmation.AwaitsRecovery(t.Context(), quiet, limit, "it goes on"); confirmation.Err(ctx) != nil {
 		t.Errorf("the confirmation ended with %v", confirmation.Err(ctx))
+	}
+}
+
+// With room for one plan, the second can only start if the first steps aside. The third needs all slots, so it waits for both.
+func TestPlanThatOnlyWaitsLetsTheNextStart(t *testing.T) {
+	r := newRig()
+	if err := r.KeepLanes(t.Context(), 2, nil); err != nil {
+		t.Fatal(err)
+	}
+	secondHasEnded := make(chan struct{})
+	var firstIsOver atomic.Bool
+	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
+		need := Need{Slots: 1}
+		if scene.Title == "alone" {
+			need.Slots = 2
+			close(secondHasEnded)
+		}
+		_, leave, err := r.Enter(ctx, need)
+		if err != nil {
+			return nil, err
+		}
+		defer leave()
+		switch scene.Title {
+		case "waits":
+			r.NewRun(nil, nil).AwaitsRecovery(ctx, 2*noticeableWait, time.Minute, "it goes on")
+			<-secondHasEnded
+			firstIsOver.Store(true)
+		case "alone":
+			if !firstIsOver.Load() {
+				t.Error("a plan with all slots runs beside one that waits")
+			}
+		}
+		return &playscenes.Outcome{}, nil
+	}
+	scenes := []playscenes.Scene{{Title: "waits"}, {Title: "works"}, {Title: "alone"}}
+	if _, err := playscenes.SideBySide(t.Context(), scenes, 1, play, (*playscenes.Outcome).Violated); err != nil {
+		t.Error(err)
 	}
 }
