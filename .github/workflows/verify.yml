@@ -51,7 +51,7 @@ jobs:
       - name: postgres
         run: docker pull -q postgres:17
       - name: redis
-        run: docker pull -q redis:8.0
+        run: docker pull -q redis:8.2
       - name: suite in containers
         run: go test ./scenarios -short -race -count=1 -run '^Test(Redis|Postgres)$'
 

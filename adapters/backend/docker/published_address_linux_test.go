@@ -52,8 +52,8 @@ func TestContainerIsDialledAtTheHostOfTestcontainers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if !strings.HasPrefix(s.Addr, "127.0.0.2:") || !strings.Contains(s.DSN(), s.Addr) || !strings.HasPrefix(s.Version, "redis 8.0.") {
-		t.Errorf("got %q, version %q; want Redis 8.0 on 127.0.0.2", s, s.Version)
+	if !strings.HasPrefix(s.Addr, "127.0.0.2:") || !strings.Contains(s.DSN(), s.Addr) || !strings.HasPrefix(s.Version, "redis 8.") {
+		t.Errorf("got %q, version %q; want Redis 8 on 127.0.0.2", s, s.Version)
 	}
 	for _, step := range []func(context.Context) error{s.Kill, s.Restart} { // a restart waits for an answer there
 		if err := step(t.Context()); err != nil {

@@ -137,7 +137,7 @@ func TestMirrorPrefixIsApplied(t *testing.T) {
 			t.Setenv(prefixVariable, "") // confineEngine has set it
 			setPrefix(t, r.host+"/")
 			t.Setenv(backend.EnvPull, "missing")
-			for _, image := range []string{"redis:8.0", r.image()} {
+			for _, image := range []string{"redis:8.2", r.image()} {
 				description, _, err := openRedis(t, backend.Options{RedisImage: image})
 				if err != nil || !strings.Contains(description, " of "+r.image()) {
 					t.Errorf("%s: got %q, %v; want the mirror's image", image, description, err)

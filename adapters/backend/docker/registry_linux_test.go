@@ -23,7 +23,7 @@ type registry struct {
 	requests atomic.Int32
 }
 
-func (r *registry) image() string { return r.host + "/redis:8.0" }
+func (r *registry) image() string { return r.host + "/redis:8.2" }
 
 // packServers writes an archive with only what Postgres and Redis need of the local image, so that a pull is quick.
 const packServers = `
@@ -32,7 +32,7 @@ const packServers = `
 	tar -ch $programs $libraries /usr/lib/postgresql/*/lib/{dict_snowball,plpgsql}.so /usr/share/postgresql \
 		/usr/lib/locale /usr/share/zoneinfo/UTC /usr/local/bin /etc/passwd /etc/group /tmp`
 
-// startRegistry serves one image, as redis:8.0 and as postgres:17.
+// startRegistry serves one image, as redis:8.2 and as postgres:17.
 func startRegistry(t *testing.T) *registry {
 	t.Helper()
 	localEngine(t)
@@ -49,7 +49,7 @@ func startRegistry(t *testing.T) *registry {
 		"layers": [{"mediaType": "application/vnd.oci.image.layer.v1.tar", "digest": %q, "size": %d}]}`,
 		manifestType, digest(config), len(config), digest(layer), len(layer))
 	files := map[string][]byte{"/v2/": {}}
-	tags := map[string]string{"redis": "8.0", "postgres": "17"}
+	tags := map[string]string{"redis": "8.2", "postgres": "17"}
 	for name, tag := range tags {
 		files["/v2/"+name+"/manifests/"+tag] = manifest
 		files["/v2/"+name+"/manifests/"+digest(manifest)] = manifest

@@ -5,7 +5,7 @@ const localImage = "effectonce/servers"
 
 // imageDefaults says which image runs a server if the user names none.
 type imageDefaults struct {
-	pinned   string // the series that localImage has, because the kit's own tests run on that
+	pinned   string // the major version that localImage has, because the kit's own tests run on that
 	former   string // the default of earlier releases, which a machine without a registry may still hold
 	variable string // the environment variable that names another image
 }
@@ -13,7 +13,7 @@ type imageDefaults struct {
 func imageDefaultsOf(name string) imageDefaults {
 	switch name {
 	case NameRedis:
-		return imageDefaults{pinned: "redis:8.0", former: "redis:8", variable: EnvRedisImage}
+		return imageDefaults{pinned: "redis:8.2", former: "redis:8", variable: EnvRedisImage}
 	case NameMariaDB:
 		return imageDefaults{pinned: "mariadb:11.8", former: "mariadb:11", variable: EnvMariaDBImage}
 	case NameRabbitMQ:

@@ -43,7 +43,7 @@ type Options struct {
 	RedisURL    string
 	MariaDBDSN  string
 	// PostgresImage, RedisImage and MariaDBImage come before an installed server. If one gives no container, its server is absent.
-	// Empty: postgres:17, redis:8.0 and mariadb:11.8, or the image that ci/image/build makes if the Docker engine has only that.
+	// Empty: postgres:17, redis:8.2 and mariadb:11.8, or the image that ci/image/build makes if the Docker engine has only that.
 	// A missing image is pulled.
 	PostgresImage string
 	RedisImage    string
