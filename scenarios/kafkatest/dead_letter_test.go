@@ -60,7 +60,7 @@ func TestDeadLetters(t *testing.T) {
 	compressed := func(value []byte) []byte {
 		var b bytes.Buffer
 		w := gzip.NewWriter(&b)
-		_, _ = w.Write(value)
+		_, _ = w.Write(append(bytes.Repeat([]byte(" "), 1000), value...)) // gzip stores a short text as it is
 		_ = w.Close()
 		return b.Bytes()
 	}
