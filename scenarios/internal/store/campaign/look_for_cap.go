@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -45,6 +46,9 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Tim
 		total.soFar.Notes = append(total.soFar.Notes, checker.Note{Kind: note.Warning, Text: seen.Gap(), About: "Cap"})
 	} else {
 		total.addGaps(secrets.Hide(seen.Gap()))
+	}
+	if stated := g.Target.Contract.Cap; stated > 0 && !seen.ReachedCap {
+		total.untriedCap = fmt.Sprintf("beyond %d others, although Cap is %d", seen.Remembered, stated)
 	}
 	if seen.LongClaim != "" {
 		total.soFar.Observed = append(total.soFar.Observed, note.Add(&total.soFar, note.Caveat, seen.LongClaim))

@@ -48,6 +48,9 @@ func (g *Campaign) table(t *Totals) (table checker.Table) {
 		for _, row := range causeRows() {
 			table = append(table, g.resultOf(row, t, &r))
 		}
+		if t.untriedCap != "" {
+			table = append(table, checker.Row{When: rows.When(rows.OtherMessage), Result: checker.RowNotTried, Why: t.untriedCap})
+		}
 		if len(r.Doubts) > len(g.questions()) { // a question concerns only one row
 			table = table.InDoubt()
 		}

@@ -42,6 +42,7 @@ type Totals struct {
 	contextEnded    bool                 // before a call
 	requestTimedOut bool
 	payloads        otherPayloads
+	untriedCap      string // says how far the flood has come, if it has ended below a stated cap
 }
 
 func newTotals() *Totals {

@@ -91,6 +91,8 @@ type Result struct {
 	// IsWrong is false if the witness shows only an unstated cap.
 	IsWrong bool
 	Stopped string // why the flood ended early
+	// ReachedCap says that the store still knew a message after as many others as the test states.
+	ReachedCap bool
 	// Untried says with which messages a cap was not checked. It is empty if there are none.
 	Untried string
 	// LongClaim says whether the full store has evicted a live claim. It is empty if that is unknown.
@@ -276,6 +278,7 @@ func (f *Flood) ask(w Watched) {
 		f.Witness, f.IsWrong = &w, true
 	case answer != Granted:
 		f.Remembered = max(f.Remembered, min(w.Others, f.Handled-w.Number))
+		f.ReachedCap = f.reachesCap()
 	default:
 		if f.endTurn == 0 {
 			f.endTurn = extensionFactor * f.turn

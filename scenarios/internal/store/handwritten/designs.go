@@ -75,6 +75,8 @@ const (
 	floodInProcess = 1_050_000
 	floodOnServer  = 4 * messagesOnServer
 	floodedCaps    = 8
+	// A larger cap on a server is only just exceeded, up to the one whose flood takes about ten seconds.
+	largestCapOnServer = 20_000
 )
 
 // Flood returns the plan that looks for a cap; nil: the store gets none.
@@ -91,6 +93,9 @@ func Flood(p target.Profile) *plan.Plan {
 	}
 	if stated := p.Contract.Cap; stated > 0 && stated < messages {
 		messages = min(messages, max(floodedCaps*stated, messagesInProcess))
+	}
+	if stated := p.Contract.Cap; stated <= largestCapOnServer {
+		messages = max(messages, stated+stated/4)
 	}
 	flood := build(p, plan.Stepped, 1, func(b *planBuilder) {
 		b.add(plan.Step{Worker: 1, Verb: plan.FloodStep, Key: 1, Messages: messages})
