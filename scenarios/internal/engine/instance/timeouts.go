@@ -127,7 +127,8 @@ func (s *Stop) faultOfResend() plan.Fault {
 
 // AfterRequest is for the hook that calls [BeforeRequest], if its driver retries by itself. err is the driver's final result.
 func AfterRequest(alive, request context.Context, err error) {
-	if h := hostOfRequest(alive, request); h != nil && errors.Is(err, context.DeadlineExceeded) {
+	isTimeout := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	if h := hostOfRequest(alive, request); h != nil && isTimeout {
 		h.timedOut.Store(nil)
 	}
 }
@@ -146,7 +147,12 @@ func (c *connection) timeoutError(s *Stop) error {
 	if left := time.Until(s.Deadline); 0 < left && left < s.AwaitsDeadlineFor {
 		timeout.Pause(s.Call.Instance.life, left+timerDelay)
 	}
-	return &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: injectedTimeout{}}
+	var cause error = injectedTimeout{}
+	// The ReadTimeout of go-redis is an error of the socket alone, and only after that one does it send its request again.
+	if s.Request.Protocol == proxy.Redis && s.timesOut == plan.ReplyLost && s.Deadline.IsZero() {
+		cause = os.ErrDeadlineExceeded
+	}
+	return &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: cause}
 }
 
 // injectedTimeout matches both errors that a driver can return at a deadline.
