@@ -87,7 +87,7 @@ func TestLongLeaseWithWatchedEffect(t *testing.T) {
 		case <-running.Closed():
 		}
 		return nil
-	}), scenarios.Plans(4))
+	}), scenarios.Plans(4), scenarios.AllowPartial()) // no stall can outlast this lease inside a transaction
 	if err != nil {
 		t.Fatal(err)
 	}

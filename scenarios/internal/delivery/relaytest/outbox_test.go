@@ -187,6 +187,9 @@ func (o outbox) due(ctx context.Context, tx *sql.Tx) (all []row, err error) {
 			return nil, err
 		}
 		where = `NOT sent AND attempts < 5 ORDER BY n`
+		if o.variant == buriesAfterDead { // an event may commit right after that statement
+			where = `NOT EXISTS (SELECT FROM outbox o WHERE o.attempts >= 5) AND ` + where
+		}
 	case sendsAgainLater:
 		where = `NOT sent OR written < now() - interval '1 second' ORDER BY n`
 	case cursor, lockedCursor:
