@@ -3,6 +3,7 @@ package rabbit
 import (
 	"crypto/rand"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -52,6 +53,7 @@ func (l *link) subscribe(ch *channel, c *command) {
 
 // deliver removes the number from a message's headers, and notes which channel holds the message.
 func (l *link) deliver(c *command) {
+	defer l.noteTag(c)
 	headers := c.properties.headers
 	at := headers.index(numberHeader)
 	if at < 0 {
@@ -85,6 +87,24 @@ func (l *link) deliver(c *command) {
 	}
 }
 
+func (l *link) noteTag(c *command) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ch := l.channels[c.channel]; ch != nil && c.method != basicReturn {
+		ch.delivered = c.tag
+	}
+}
+
+// voidEarlyTag is for a client that sends a tag of its old channel on a new one. If the server has that delivery on its way, it would
+// settle a message which the proxy has not seen. So the server gets a tag that it does not know, as if it had been slower.
+func (l *link) voidEarlyTag(ch *channel, c *command) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c.tag > ch.delivered {
+		c.tag = math.MaxInt64
+	}
+}
+
 // settlement is what an ack, a nack or a reject does to one message.
 type settlement struct {
 	tag     uint64
@@ -100,6 +120,9 @@ func (s settlement) ack() Ack {
 func (l *link) settlements(ch *channel, c *command) (settlements []settlement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if c.tag > ch.delivered { // the server refuses it, also with multiple
+		return nil
+	}
 	for _, tag := range coveredTags(c, ch.unacked) {
 		s := settlement{tag: tag, message: ch.unacked[tag]}
 		switch {
@@ -132,6 +155,7 @@ func coveredTags[T any](c *command, open map[uint64]T) []uint64 {
 
 // settle handles an ack, a nack or a reject of the client.
 func (l *link) settle(ch *channel, c *command) {
+	l.voidEarlyTag(ch, c)
 	settlements := l.settlements(ch, c)
 	if ch.transactional {
 		ch.uncommitted = append(ch.uncommitted, settlements...)

@@ -38,6 +38,7 @@ type channel struct {
 	declared  string               // the queue that was declared last
 	consumers map[string]*consumer // by tag; the empty tag stands for basic.get
 	unacked   map[uint64]*stored   // by delivery tag
+	delivered uint64               // the tag of the last delivery that has passed the proxy
 
 	transactional bool
 	uncommitted   []settlement
