@@ -42,9 +42,11 @@ const (
 	// Conflict is a serialization failure on Postgres (40001), and on MySQL a deadlock (1213), which rolls the
 	// transaction back. It does not fire on Redis or at a prepare.
 	Conflict Kind = "conflict"
+	// StatementTimeout is 57014 on Postgres, as after statement_timeout or a cancel request. Elsewhere it is a [ServerError].
+	StatementTimeout Kind = "statement-timeout"
 )
 
-func (k Kind) raisesError() bool { return k == ServerError || k == Conflict }
+func (k Kind) raisesError() bool { return k == ServerError || k == Conflict || k == StatementTimeout }
 
 func (k Kind) breaksRequest() bool {
 	return k == BatchCut || k.raisesError() || slices.Contains(RequestKinds(), k)

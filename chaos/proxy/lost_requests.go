@@ -27,7 +27,7 @@ func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last b
 			a.fire(now)
 			s.Forwarded, s.ForwardedAt = ForwardedPart, now
 			return b[:max(1, min(c.held.executesAfter, len(b))/2)], true
-		case ServerError, Conflict:
+		case ServerError, Conflict, StatementTimeout:
 			if incomplete {
 				break
 			}

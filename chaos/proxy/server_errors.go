@@ -1,6 +1,10 @@
 package proxy
 
-import "time"
+import (
+	"time"
+
+	"github.com/effectonce/effectonce/chaos/internal/wire"
+)
 
 // failRequest returns the bytes to send in place of the held request, so that the server answers with the error of the fault. It
 // returns nil if the request goes on as it is: it cannot fail, or the fault waits for the next request. The caller holds p.mu.
@@ -10,7 +14,8 @@ func (c *connection) failRequest(now time.Time) []byte {
 		c.postponed = a
 		return nil
 	}
-	failure := c.conversation.Fail(c.held.Batch, a.failAt, a.state.Kind == Conflict)
+	raised := map[Kind]wire.Error{Conflict: wire.Conflict, StatementTimeout: wire.Timeout}[a.state.Kind]
+	failure := c.conversation.Fail(c.held.Batch, a.failAt, raised)
 	if failure.Bytes == nil {
 		return nil
 	}

@@ -116,7 +116,11 @@ func failing(p Protocol, sent string, n int, conflict bool) string {
 	c := loggedIn(p)
 	b := readBatch(c, sent)
 	b.InTransaction = true
-	return string(c.Fail(b, n, conflict).Bytes)
+	raised := Transient
+	if conflict {
+		raised = Conflict
+	}
+	return string(c.Fail(b, n, raised).Bytes)
 }
 
 func loggedIn(p Protocol) Conversation {

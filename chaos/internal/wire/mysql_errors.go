@@ -21,7 +21,8 @@ func (c *mysqlConversation) failPoints(b Batch) []failPoint {
 }
 
 // Fail replaces the chosen statement and the rest of its query. Later commands run.
-func (c *mysqlConversation) Fail(b Batch, n int, conflict bool) Failure {
+func (c *mysqlConversation) Fail(b Batch, n int, raised Error) Failure {
+	conflict := raised == Conflict
 	point, ok := chooseFailPoint(c.failPoints(b), b, n, conflict)
 	if !ok {
 		return Failure{}

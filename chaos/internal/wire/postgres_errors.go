@@ -25,17 +25,17 @@ func (c *postgresConversation) failPoints(b Batch) []failPoint {
 
 // Fail puts a statement that raises the error before the chosen one. The server then skips the rest of the Query, or
 // all messages up to the next Sync.
-func (c *postgresConversation) Fail(b Batch, n int, conflict bool) Failure {
-	point, ok := chooseFailPoint(c.failPoints(b), b, n, conflict)
+func (c *postgresConversation) Fail(b Batch, n int, raised Error) Failure {
+	point, ok := chooseFailPoint(c.failPoints(b), b, n, raised == Conflict)
 	if !ok {
 		return Failure{}
 	}
 	before, message, after := c.sent.split(b, point.message)
 	var failing, answers []byte
 	if message[0] == 'Q' || message[0] == 'F' { // Query or FunctionCall
-		failing, answers = failingQuery(point, conflict)
+		failing, answers = failingQuery(point, raised)
 	} else {
-		failing, answers = failingPortal(point, conflict)
+		failing, answers = failingPortal(point, raised)
 		failing = append(failing, message...)
 	}
 	answerIndex := c.sent.answerTo(point.message, len(c.expected))
@@ -46,29 +46,32 @@ func (c *postgresConversation) Fail(b Batch, n int, conflict bool) Failure {
 }
 
 // raiseSQL returns a statement that raises the injected error.
-func raiseSQL(conflict bool) string {
-	const serializationFailure, diskFull = "40001", "53100"
+func raiseSQL(raised Error) string {
+	const serializationFailure, diskFull, queryCanceled = "40001", "53100", "57014"
 	const format = "DO $$BEGIN RAISE '%s' USING ERRCODE = '%s'; END$$"
-	if conflict {
+	switch raised {
+	case Conflict:
 		return fmt.Sprintf(format, injectedConflict, serializationFailure)
+	case Timeout:
+		return fmt.Sprintf(format, injectedTimeout, queryCanceled)
 	}
 	return fmt.Sprintf(format, injectedError, diskFull)
 }
 
 // failingQuery returns a simple query, and the answers that are expected before its error.
-func failingQuery(point failPoint, conflict bool) (message, answers []byte) {
+func failingQuery(point failPoint, raised Error) (message, answers []byte) {
 	sql := point.message.Text[:point.start]
 	answers = bytes.Repeat([]byte{'E'}, point.index)
 	if point.role == Commit {
 		sql += "ROLLBACK; "
 		answers = append(answers, 'E'|forProxy)
 	}
-	return PostgresMessage('Q', sql+raiseSQL(conflict)+"\x00"), answers
+	return PostgresMessage('Q', sql+raiseSQL(raised)+"\x00"), answers
 }
 
 // failingPortal is failingQuery for the extended protocol. It uses a name, because the client may need its unnamed
 // statement again. The Close comes before the Execute, because the server would skip it after the error.
-func failingPortal(point failPoint, conflict bool) (messages, answers []byte) {
+func failingPortal(point failPoint, raised Error) (messages, answers []byte) {
 	const name = injected + "\x00"
 	const zero16 = "\x00\x00" // a 16-bit count
 	send := func(kind byte, body string) {
@@ -85,6 +88,6 @@ func failingPortal(point failPoint, conflict bool) (messages, answers []byte) {
 	if point.role == Commit {
 		execute("ROLLBACK")
 	}
-	execute(raiseSQL(conflict))
+	execute(raiseSQL(raised))
 	return messages, answers
 }

@@ -33,9 +33,9 @@ func (c *redisConversation) Failable(b Batch) (names []string) {
 }
 
 // Fail makes the server look full or busy from the n-th command to the end of the batch. For 0 it is both.
-func (c *redisConversation) Fail(b Batch, n int, conflict bool) Failure {
+func (c *redisConversation) Fail(b Batch, n int, raised Error) Failure {
 	failable := len(c.Failable(b))
-	if conflict || failable == 0 {
+	if raised == Conflict || failable == 0 {
 		return Failure{}
 	}
 	if n < 0 || n > failable {

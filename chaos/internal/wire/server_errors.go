@@ -9,6 +9,17 @@ const (
 	injected         = "injected by effectonce"
 	injectedError    = injected + ": disk full"
 	injectedConflict = injected + ": conflict with another transaction"
+	injectedTimeout  = injected + ": canceling statement due to statement timeout"
+)
+
+// Error is the kind of an injected error.
+type Error int
+
+// The kinds.
+const (
+	Transient Error = iota
+	Conflict
+	Timeout
 )
 
 // Failure is what the server gets in place of a batch.
@@ -107,4 +118,4 @@ func (now progress) answerTo(m SQL, owed int) int {
 
 func (*unknownConversation) Failable(Batch) []string { return nil }
 
-func (*unknownConversation) Fail(Batch, int, bool) Failure { return Failure{} }
+func (*unknownConversation) Fail(Batch, int, Error) Failure { return Failure{} }

@@ -27,7 +27,7 @@ func TestFailableStatements(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", c.sent, names, c.want)
 		}
 		for _, n := range []int{-1, len(names) + 1} {
-			if conversation.Fail(b, n, false).Bytes != nil {
+			if conversation.Fail(b, n, Transient).Bytes != nil {
 				t.Errorf("%q fails at %d", c.sent, n)
 			}
 		}

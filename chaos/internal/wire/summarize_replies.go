@@ -150,7 +150,7 @@ func (s *summary) readPostgresError(body []byte) {
 	code := strings.ToUpper(errorCode(body))
 	message := postgresField(body, messageField)
 	isRaised := postgresField(body, routineField) == "exec_stmt_raise"
-	isInjected := message == injectedError || message == injectedConflict
+	isInjected := message == injectedError || message == injectedConflict || message == injectedTimeout
 	switch {
 	case isRaised && !isInjected, code == raiseException:
 		message = "" // the user's own text

@@ -66,10 +66,10 @@ type Conversation interface {
 	Summary() (text string, failed bool)
 	// Failable names the statements of a complete batch at which a real server can fail.
 	Failable(b Batch) []string
-	// Fail returns what to send in place of a complete batch, so that the server raises a transient error or a conflict
+	// Fail returns what to send in place of a complete batch, so that the server raises that kind of error
 	// at the n-th of Failable. For 0 that is the first SQL statement, or each Redis command. The conversation then
 	// expects the answers to the replacement.
-	Fail(b Batch, n int, conflict bool) Failure
+	Fail(b Batch, n int, raised Error) Failure
 }
 
 // Request is what a Conversation knows about the current request.
