@@ -22,6 +22,13 @@ func (m *moves) hidesRecord() bool {
 	return (m.NoRecord && m.e.Kind.Claims() || m.e.Kind == Extend) && m.e.Answer.State == Absent
 }
 
+// hidesDeath reports whether the attempts of a message are spent, and the store has no word for that. It refuses the message as
+// finished or as busy.
+func (m *moves) hidesDeath(s KeyState) bool {
+	isSpent := s.State == Dead && m.MaxAttempts > 0 && s.Attempts >= m.MaxAttempts
+	return isSpent && m.NoAttempts && m.e.Answer.State != Dead
+}
+
 // matchesRecord reports whether the answer describes the record. Only the state and the result must be there, because a
 // missing field misleads no caller. No caller acts on the reason, on UpdatedAt of a claim, or on the attempts and the lease of
 // a DONE record, so these may have any value.
@@ -30,6 +37,8 @@ func (m *moves) matchesRecord(s KeyState) bool {
 	switch {
 	case m.hidesRecord():
 		return true
+	case m.hidesDeath(s):
+		return a.State == Done || a.State == Processing
 	case a.State != s.State:
 		return m.excuses(TypedAnswers)
 	case !m.NoAttempts && s.State != Done && s.Attempts != 0 && a.Attempts != 0 && a.Attempts != s.Attempts && !m.excuses(AttemptsCountClaims):

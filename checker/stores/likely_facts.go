@@ -31,6 +31,9 @@ type contractFact struct {
 // fewestInBatch is the smallest count of a Prune that looks like a limit.
 const fewestInBatch = 10
 
+// fewestAttempts is the smallest number of claims that looks like a limit, in a store whose answers do not count them.
+const fewestAttempts = 3
+
 // likelyFacts lists the facts that the contract lacks and that fit the kind of answers in a history. It leaves out the
 // facts that accept a harm, such as LosesOnCrash. If two facts explain a history, the earlier one is named.
 func likelyFacts(h *model.History) []possibleFact {
@@ -178,6 +181,9 @@ func forgetsDone(h *model.History) bool {
 func factsOfLimits(h *model.History) []contractFact {
 	c := h.Contract.WithDefaults()
 	pruned, _, deadAt := highestNumbers(h)
+	if grants := mostGrants(h); c.NoAttempts && grants >= fewestAttempts {
+		deadAt = grants
+	}
 	// The answers of such a store have no times that could show its unit.
 	hasOddLease := slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Lease%time.Second != 0 })
 	hidesUnit := c.ClockError > 0 || (c.NoTimes && hasOddLease)
@@ -201,6 +207,18 @@ func factsOfLimits(h *model.History) []contractFact {
 			c.MinLease = max(c.MinLease, time.Second)
 		},
 	}}
+}
+
+// mostGrants returns how often the history grants one message at most.
+func mostGrants(h *model.History) (most int) {
+	grants := map[model.Key]int{}
+	for _, o := range h.Operations {
+		if o.Granted() {
+			grants[o.Key]++
+			most = max(most, grants[o.Key])
+		}
+	}
+	return most
 }
 
 // hasShortLease reports whether a claim's lease is so short that an error of one second matters.

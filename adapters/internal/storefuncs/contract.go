@@ -50,10 +50,6 @@ func (f *Functions) Validate() error {
 	if f.TTL == 0 && c.Retention == model.ByItself {
 		refuse("TTL is not set, but Contract.Retention is ByItself; set TTL instead")
 	}
-	if c.MaxAttempts > 0 {
-		refuse("Contract.MaxAttempts is set, but these functions cannot say that a message is DEAD: " +
-			"give the store under test no limit, or fill in a Harness")
-	}
 	if f.Lease > 0 && c.NoLease {
 		refuse("Lease is set beside Contract.NoLease; keep the one that is true")
 	}

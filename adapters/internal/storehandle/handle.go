@@ -92,6 +92,9 @@ func (h *handle) KeptFor() time.Duration { return h.observed.KeptFor }
 // JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
 func (h *handle) JobIsIdle() bool { return h.observed.JobIsIdle }
 
+// IgnoresConsumer reports whether the store gets only the id of a message.
+func (h *handle) IgnoresConsumer() bool { return h.observed.IgnoresConsumer }
+
 // JobKeepsRecords reports whether an expired record has outlasted Prune.
 func (h *handle) JobKeepsRecords() bool { return h.observed.JobKeepsRecords }
 

@@ -63,6 +63,7 @@ func (o *observer) runLifecycle(ctx context.Context, c storefuncs.Call) (sign ot
 	if err != nil {
 		return "", err
 	}
+	o.IgnoresConsumer = !c.Used.Consumer.Load()
 	refusals := o.checkArguments(c.Used, effect)
 	if !o.IsOneCall() {
 		wasSettled := o.isSettled(ctx)
@@ -115,8 +116,8 @@ func (o *observer) beginNew(ctx context.Context, c storefuncs.Call) (claim any, 
 // checkArguments returns an error if the first call has left out something without which a correct store would fail.
 func (o *observer) checkArguments(used *storefuncs.UsedArguments, effect *storefuncs.OfferedEffect) error {
 	switch {
-	case !used.ID.Load() || !used.Consumer.Load():
-		return fmt.Errorf("%s must pass Call.Key to the store, or both Call.Consumer and Call.ID", o.BeginName())
+	case !used.ID.Load():
+		return fmt.Errorf("%s must pass Call.Key or Call.ID to the store", o.BeginName())
 	case o.Kind == storefuncs.KindInbox && !effect.Taken.Load():
 		return fmt.Errorf("%s made no effect: call Call.ApplyTx in its transaction, or Call.Apply in memory"+storefuncs.OrWrapper, o.BeginName())
 	case used.Result.Load() && !o.IsOneCall():

@@ -39,6 +39,8 @@ type Observed struct {
 	Commits      bool // Complete makes the effect
 	ByKeyEffect  effectPlacement
 	KeepsResults bool
+	// IgnoresConsumer says that the first call has passed only the id of its message on.
+	IgnoresConsumer bool
 	// ReplaysIfHeld says that only an empty result tells a held message from a DONE one, because Begin always calls Call.Replay.
 	ReplaysIfHeld bool
 	// PassesRealTime makes Call.Now the real time. The store may mix Call.Now with another clock, so the two have to agree.

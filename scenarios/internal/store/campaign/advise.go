@@ -76,6 +76,10 @@ const (
   If your keys never look like these, let a function return an error for them, and state that:
       Contract: scenarios.Contract{AcceptsKey: func(consumer, id string) error { … }}`
 
+	fixOfMissingConsumer = `Put the consumer into the key of each record, and pass c.Consumer() to the store.
+  If only one consumer ever uses this store, state that with the key that keeps the kit's consumers apart:
+      c.Key() // in place of c.ID()`
+
 	// A token that only unlocks looks the same as a forgotten condition, so only the user can choose.
 	fixOfStaleCompletion = `Store a new token with each claim. Let Complete write DONE only if the record still has that token, and return an error otherwise.
   If your design has no such token, keep the claim in a map of each store instance, replace Complete by CompleteByKey, and accept the risk:
@@ -121,6 +125,17 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	return ""
 }
 
+// fixOfKeys has its own advice for two consumers that share an id.
+func (g *Campaign) fixOfKeys(f *diagnose.Failure) string {
+	shown := shownOperations(f.Result.History, f.Judgement.Reason)
+	wrong := f.Result.History.Operations[f.Judgement.Reason.WrongOperation-1].Key
+	isOfOtherConsumer := func(o model.Operation) bool { return o.Key.ID == wrong.ID && o.Key.Consumer != wrong.Consumer }
+	if g.found.NeedsClaim && g.found.Plug.IgnoresConsumer() && slices.ContainsFunc(shown, isOfOtherConsumer) {
+		return fixOfMissingConsumer
+	}
+	return fixOfConfusedKeys
+}
+
 // fixOfInvariant names the rule that restores an invariant.
 func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 	switch f.Judgement.Reason.Invariant {
@@ -152,7 +167,7 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 	case model.ForgottenAfterWindow:
 		return g.fixOfOldRecord()
 	case model.KeysIndependent:
-		return fixOfConfusedKeys
+		return g.fixOfKeys(f)
 	case model.SurvivesRestart:
 		return "Let the server flush a write before it confirms it."
 	case model.EveryCallReturns:

@@ -53,6 +53,7 @@ type Plug interface {
 	KeptFor() time.Duration
 	JobIsIdle() bool
 	JobKeepsRecords() bool
+	IgnoresConsumer() bool
 	StoredKeys() (accepts func(consumer, id string) error, gap string)
 	IsOnAnyServer() bool
 	SkippedPrune() string
