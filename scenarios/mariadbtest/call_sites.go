@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlhook"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
@@ -24,7 +25,8 @@ func openForWorker(alive context.Context, config *mysql.Config) (*sql.DB, error)
 	if err != nil {
 		return nil, err
 	}
-	return sql.OpenDB(recordedConnector{connector, instance.Watch(alive, new(net.Dialer).DialContext)}), nil
+	recorded := recordedConnector{connector, instance.Watch(alive, new(net.Dialer).DialContext)}
+	return sql.OpenDB(sqlhook.Connector(alive, recorded)), nil
 }
 
 type dialKey struct{}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlhook"
 )
 
 // WithDriver returns db with your service's driver behind each *sql.DB. The default is pgx, and code that looks for a *pq.Error
@@ -26,7 +27,9 @@ func WithDriver[C driver.Connector](db scenarios.Database[*sql.DB], newConnector
 		if err != nil {
 			return nil, fmt.Errorf("pgtest: make the connector of WithDriver: %w", err)
 		}
-		setDialer(connector, pqDialer(config.DialFunc))
+		if isLibpq := setDialer(connector, pqDialer(config.DialFunc)); isLibpq {
+			return sql.OpenDB(sqlhook.Connector(alive, connector)), nil
+		}
 		return sql.OpenDB(connector), nil
 	})
 }

@@ -44,16 +44,18 @@ func linksLibpq() bool {
 	return reflect.TypeOf(db.Driver()).String() == "*pq.Driver"
 }
 
-// setDialer calls the connector's method Dialer(pq.Dialer), if it has one.
-func setDialer(connector driver.Connector, dial pqDialer) {
+// setDialer calls the connector's method Dialer(pq.Dialer), and reports whether it has one.
+func setDialer(connector driver.Connector, dial pqDialer) bool {
 	method := reflect.ValueOf(connector).MethodByName("Dialer")
 	if !method.IsValid() || method.Type().NumIn() != 1 {
-		return
+		return false
 	}
 	argument := reflect.ValueOf(dial)
-	if argument.Type().AssignableTo(method.Type().In(0)) {
-		method.Call([]reflect.Value{argument})
+	if !argument.Type().AssignableTo(method.Type().In(0)) {
+		return false
 	}
+	method.Call([]reflect.Value{argument})
+	return true
 }
 
 // pqDialer implements pq.Dialer and pq.DialerContext.
