@@ -68,7 +68,7 @@ func (m Message) with(name, key string) Message {
 var errNoEffects = errors.New("adapters: this message was not made by the kit, so its effect cannot be counted")
 
 // Apply makes the business effect outside the handler's database, such as an HTTP request or an e-mail. It is counted at
-// once.
+// once. Like such a call, it may return an error although the effect has happened.
 func (m Message) Apply(ctx context.Context) error {
 	if m.effects == nil {
 		return errNoEffects

@@ -82,6 +82,12 @@ const AsTimeout = ", as a timeout"
 // NoReply is the reply of a [Statement] whose connection ended before the server had answered.
 const NoReply = "no reply"
 
+// ResponseOfEffect is the detail of [LostReply] if an announced effect has happened, and has returned an error.
+const ResponseOfEffect = "the response to the effect"
+
+// ErrorOfCrash is what the kit returns to a worker that it has crashed, and that goes on in memory.
+const ErrorOfCrash = "this worker has crashed (injected by effectonce)"
+
 // ProviderUnavailable is the detail of [ServerError] if the request went to a provider and was not an effect.
 const ProviderUnavailable = "status 503 from the provider"
 

@@ -59,7 +59,7 @@ func lastDropAtFault(l *model.DeliveryLog, keys []string) (at int) {
 				}
 			}
 		case model.LostRequest, model.LostReply, model.ServerError:
-			if last == nil || messagelog.HTTPRequest.MatchString(e.Detail) || e.Detail == model.ProviderUnavailable {
+			if last == nil || messagelog.IsOfProvider(e.Detail) {
 				break
 			}
 			if hasTaken[e.Worker] {

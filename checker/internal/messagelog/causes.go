@@ -142,9 +142,8 @@ func causeOf(e model.DeliveryEvent, later []model.DeliveryEvent, facts *Facts) m
 }
 
 func causeOfBrokenRequest(fault model.DeliveryEvent, later []model.DeliveryEvent) model.Cause {
-	isToProvider := fault.Detail == model.ProviderUnavailable || HTTPRequest.MatchString(fault.Detail)
 	isRefusedWork := fault.What == model.ServerError && nextOfDelivery(fault, later) == model.WorkRefused // the store itself is fine
-	if isToProvider || isRefusedWork {
+	if IsOfProvider(fault.Detail) || isRefusedWork {
 		return model.FailedWork
 	}
 	return model.StoreError

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -336,6 +337,8 @@ func (m *Message) note(e *model.DeliveryEvent) {
 		m.LastError = ""
 	case model.GivenUp:
 		m.GivenUp = true
+		// A real crash leaves no error that the code could save, so nobody knows what would have become of this message.
+		m.MayBeStuck = m.MayBeStuck || strings.Contains(m.LastError, model.ErrorOfCrash)
 	}
 }
 

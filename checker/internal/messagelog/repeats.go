@@ -102,13 +102,18 @@ func (d *Delivery) wasHeldAtMark(from, to time.Duration) bool {
 
 var HTTPRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
 
+// IsOfProvider takes the detail of a broken request, and reports whether that went to another system than the store.
+func IsOfProvider(detail string) bool {
+	return detail == model.ProviderUnavailable || detail == model.ResponseOfEffect || HTTPRequest.MatchString(detail)
+}
+
 // missedResponse reports whether the delivery lost a provider's response in this time. Otherwise it knew of its effect.
 func (d *Delivery) missedResponse(from, to time.Duration) bool {
 	return slices.ContainsFunc(d.Events, func(e model.DeliveryEvent) bool {
 		if e.What != model.LostReply || e.At < from || e.At > to {
 			return false
 		}
-		return e.Detail == "" || HTTPRequest.MatchString(e.Detail)
+		return e.Detail == "" || IsOfProvider(e.Detail)
 	})
 }
 

@@ -178,6 +178,8 @@ func tell(e *model.DeliveryEvent, words map[model.DeliveryStep]string) string {
 		return wording.Printable(e.Detail)
 	case isResultOfWork(e):
 		return ""
+	case e.Detail == model.ResponseOfEffect:
+		return "the effect returns an error all the same"
 	case text == "" || e.Detail == "" || e.What == model.Published:
 	case e.What == model.OffsetCommitted && strings.HasSuffix(text, "acknowledged"):
 		text = strings.TrimSuffix(text, "acknowledged") + "ended by " + wording.Short(wording.Escaped(e.Detail))

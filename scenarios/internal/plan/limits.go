@@ -52,7 +52,7 @@ func (s *Step) check(tier Tier) error {
 	case s.Verb == FloodStep && (tier != Stepped || s.Messages < 1 || s.Messages > 2*maxCount):
 		return fmt.Errorf("a flood needs the tier %s, and 1 to %d messages", Stepped, 2*maxCount)
 	case s.TimedOut && !s.hasTimeout():
-		return fmt.Errorf("deadline=passed needs context=cancelled, or a fault that ends the context or loses a request or a reply")
+		return fmt.Errorf("deadline=passed needs context=cancelled, or a fault that ends the context, loses a request or a reply, or is an error of the server")
 	case s.Batch > 0 && s.Verb != model.Deliver:
 		return fmt.Errorf("only deliveries can have a batch")
 	case s.Verb == model.External && s.Guard == "":

@@ -162,11 +162,14 @@ func (s *Step) RequestTimesOut() bool {
 	return s.TimedOut && (s.Fault == RequestLost || s.Fault == ReplyLost)
 }
 
+// StatementTimesOut reports whether the server's error is the one for a statement that takes too long.
+func (s *Step) StatementTimesOut() bool { return s.TimedOut && s.Fault == ServerError }
+
 // ContextTimesOut reports whether the step's fault ends the context as a deadline does.
 func (s *Step) ContextTimesOut() bool { return s.TimedOut && s.Fault == ContextCancelled }
 
 func (s *Step) hasTimeout() bool {
-	return s.RequestTimesOut() || s.ContextTimesOut() || (s.TimedOut && s.Cancelled)
+	return s.RequestTimesOut() || s.StatementTimesOut() || s.ContextTimesOut() || (s.TimedOut && s.Cancelled)
 }
 
 // IsCall reports whether the step calls the store.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,16 +36,17 @@ type delivery struct {
 	effectStopsPassed atomic.Int64             // how many stops before and after effects it has passed
 	lag               time.Duration            // of a loop's commit behind its work
 
-	mu             sync.Mutex
-	effects        int  // how many it has come to
-	afterEffect    bool // its last stop was the request of a watched effect
-	calledProvider bool
-	hasFired       bool // the step's fault has happened
-	lastNumber     int  // of its requests
-	workFailure    workFailure
-	broken         brokenRequest
-	names          rig.RequestNames
-	latest         plan.RequestName // its latest request, or the one that the fault has hit
+	mu                sync.Mutex
+	effects           int  // how many it has come to
+	afterEffect       bool // its last stop was the request of a watched effect
+	calledProvider    bool
+	hasExternalEffect bool
+	hasFired          bool // the step's fault has happened
+	lastNumber        int  // of its requests
+	workFailure       workFailure
+	broken            brokenRequest
+	names             rig.RequestNames
+	latest            plan.RequestName // its latest request, or the one that the fault has hit
 }
 
 // part is one message of a delivery.
@@ -83,6 +85,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 		Lasts:           x.suite.times.outage(),
 		Recovers:        true,
 		HasDeadline:     d.step.ContextTimesOut(),
+		DeadlineAfter:   d.step.By,
 		Renewal:         d.step.Renewal,
 		Log:             d.logStop,
 		Returned:        d.returned,
@@ -179,6 +182,8 @@ func (d *delivery) returned(err error) {
 	d.execution.jobs.NoteReturn(d.Call)
 	for _, p := range d.parts {
 		if err := errorOf(p.sent.ID, err); err != nil {
+			replaysCrash := strings.Contains(err.Error(), model.ErrorOfCrash)
+			d.execution.suite.QualifyIf(replaysCrash, model.CrashedWorker, "not judged where the code replays the kit's error for the crash")
 			d.execution.log(d, p, model.HandlerError, err.Error())
 		} else {
 			d.execution.log(d, p, model.Acknowledged, "")

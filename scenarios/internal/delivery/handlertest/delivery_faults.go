@@ -46,6 +46,9 @@ func (d *delivery) decide(stop *instance.Stop) plan.Fault {
 	if stop.Remote {
 		d.calledProvider = true
 	}
+	if stop.External {
+		d.hasExternalEffect = true
+	}
 	if d.hasFired {
 		return d.decideAfterFault(stop)
 	}
@@ -81,7 +84,7 @@ func (d *delivery) fire(stop *instance.Stop, fault plan.Fault) plan.Fault {
 	case d.step.When == plan.After && stop.Request != nil:
 		stop.AfterReply(d.firePostponed)
 		return plan.NoFault
-	case d.step.When == plan.During && !stop.Remote:
+	case d.step.When == plan.During && !stop.External:
 		d.execution.RuleOut(rows.NoCall)
 		return plan.NoFault
 	case d.step.When == plan.During:

@@ -21,32 +21,33 @@ import (
 
 // profile is what clean deliveries show of the handler.
 type profile struct {
-	requests         []request
-	paths            []path   // apart from that of a new message
-	repeats          int      // see [search.Choices]
-	effectNames      []string // that each message has, beside the watched ones
-	ownEffects       []string // that are expected for each of several messages, and not once for all
-	firstOnlyEffects []string // effects that only a customer's first message has
-	sharedEffects    []string // that one message may have for the others, so that they may share a key
-	logins           []string // requests to a provider that only a new worker makes
-	effectRequest    string   // the request that writes a watched effect; empty: there is none
-	watchedTables    []string // that the work of a message changes
-	effectStops      int      // how many effects a delivery comes to
-	usualEffects     int      // how many of them every clean delivery has come to
-	sendsHTTP        bool
-	namesEffects     bool // an announced effect has a name
-	takesBatches     bool
-	worksAtOnce      bool                // although the test has jobs; see [suite.findWorkAtOnce]
-	sharesLock       bool                // all workers take one lock in the test process
-	duplicateSleeps  bool                // a duplicate sleeps while another worker has the message
-	remembersData    bool                // a worker keeps something of the data, such as the id of a row, so a restore would break it
-	needsWarmUp      bool                // a new consumer makes other requests than a used one
-	deliveryTime     time.Duration       // of the fastest clean delivery
-	workTime         time.Duration       // the part of it in which the handler works or sleeps without a request
-	changes          int                 // how often the watched data changes from the acknowledgement on
-	deliveries       []cleanDelivery     // the first one at each place of an order
-	rows             []observe.CleanRows // by table
-	prepared         []int               // numbers of messages for which the oracle is ready
+	requests          []request
+	paths             []path   // apart from that of a new message
+	repeats           int      // see [search.Choices]
+	effectNames       []string // that each message has, beside the watched ones
+	ownEffects        []string // that are expected for each of several messages, and not once for all
+	firstOnlyEffects  []string // effects that only a customer's first message has
+	sharedEffects     []string // that one message may have for the others, so that they may share a key
+	logins            []string // requests to a provider that only a new worker makes
+	effectRequest     string   // the request that writes a watched effect; empty: there is none
+	watchedTables     []string // that the work of a message changes
+	effectStops       int      // how many effects a delivery comes to
+	usualEffects      int      // how many of them every clean delivery has come to
+	sendsHTTP         bool
+	hasExternalEffect bool
+	namesEffects      bool // an announced effect has a name
+	takesBatches      bool
+	worksAtOnce       bool                // although the test has jobs; see [suite.findWorkAtOnce]
+	sharesLock        bool                // all workers take one lock in the test process
+	duplicateSleeps   bool                // a duplicate sleeps while another worker has the message
+	remembersData     bool                // a worker keeps something of the data, such as the id of a row, so a restore would break it
+	needsWarmUp       bool                // a new consumer makes other requests than a used one
+	deliveryTime      time.Duration       // of the fastest clean delivery
+	workTime          time.Duration       // the part of it in which the handler works or sleeps without a request
+	changes           int                 // how often the watched data changes from the acknowledgement on
+	deliveries        []cleanDelivery     // the first one at each place of an order
+	rows              []observe.CleanRows // by table
+	prepared          []int               // numbers of messages for which the oracle is ready
 
 	wrapperTraits
 
@@ -106,6 +107,7 @@ func (s messageWorkload) learn(ctx context.Context) error {
 			s.clean.isWrapper = d.isOfWrapper.Load()
 			s.clean.effectStops = d.effects
 			s.clean.sendsHTTP = d.calledProvider
+			s.clean.hasExternalEffect = d.hasExternalEffect
 			return nil
 		})
 		if err != nil {

@@ -66,8 +66,10 @@ func (s *suite) scenesOfBranches() (scenes []playscenes.Scene) {
 }
 
 func (s *suite) sweep(p path, places []playscenes.Place) playscenes.Sweep {
+	// The endpoint behind a middleware is the kit's own, and its status says whether its effect has happened.
+	announcesCall := s.clean.hasExternalEffect && !s.http.isMiddleware.Load()
 	for i := range places {
-		places[i].IsCall = places[i].IsEffect && s.clean.sendsHTTP
+		places[i].IsCall = places[i].IsEffect && (s.clean.sendsHTTP || announcesCall)
 	}
 	hasSlowPlans := s.workers.doJobs || s.startsSlowly()
 	return playscenes.Sweep{
@@ -105,6 +107,9 @@ func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes
 	case rows.RivalAfterRetries:
 		then = " retries=broken next=held" + p.rivals + workerGoesOn
 	}
+	if f.AnnouncesDeadline {
+		words += fmt.Sprint(" by=", s.announcedDeadline())
+	}
 	steps := p.steps + " " + words + playscenes.WordsOf(f.At) + then + p.ending
 	scene := newScene(title, steps).Showing(p.in(instance.Traces(f.Name)...)).Needing(at.Need)
 	scene.Situation = append(scene.Situation, shows...)
@@ -130,6 +135,9 @@ func (s *suite) skips(p path, f rows.Fault, at playscenes.Place) bool {
 	switch {
 	case p.kind == ofEarlyDuplicate: // the other worker's lease must not end meanwhile
 		return f.Then != 0 || f.Name == plan.Outage || f.TimesOut
+	case f.AnnouncesDeadline: // only a request after the effect can carry a copy of it
+		outlastsLease := !s.Claimless && s.announcedDeadline() > s.times.minLease/2
+		return !p.isMain() || s.Upstream == "" || !s.clean.hasExternalEffect || outlastsLease
 	case f.Then == rows.RivalBeforeRetry: // on the other paths, the search has each order with one fault
 		return p.kind != afterFailedWork
 	case f.At == rows.InCall: // a process that gets SIGTERM may wait for the response
@@ -175,6 +183,12 @@ func (s *suite) requestsOfFirstTransaction(p path) int {
 		return 0
 	}
 	return 1 + slices.IndexFunc(p.requests, func(r request) bool { return !r.leavesLocks })
+}
+
+// announcedDeadline leaves a delivery the time to come to its effect.
+func (s *suite) announcedDeadline() time.Duration {
+	const shortest = 300 * time.Millisecond
+	return max(shortest, (4 * s.clean.deliveryTime).Round(100*time.Millisecond))
 }
 
 // longPause outlasts the lease.

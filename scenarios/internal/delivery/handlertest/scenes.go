@@ -48,7 +48,7 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 			part += " in a job"
 		case step.ContextTimesOut():
 			part = "the caller's deadline passed"
-		case step.RequestTimesOut():
+		case step.RequestTimesOut(), step.StatementTimesOut():
 			part = "a request timed out"
 		case step.Renewal == plan.RenewalFails:
 			part = "one renewal of the claim failed"

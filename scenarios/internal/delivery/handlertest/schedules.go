@@ -133,7 +133,10 @@ func (s *suite) whatToSearch(ctx context.Context) (races []race, faults []plan.F
 }
 
 func (s *suite) faultsOfSearch() []plan.Fault {
-	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost, plan.EffectReplyLost}
+	faults := []plan.Fault{plan.Crash, plan.ServerError, plan.ReplyLost, plan.EffectRequestLost}
+	if s.clean.sendsHTTP { // the scenes have this fault for an announced effect
+		faults = append(faults, plan.EffectReplyLost)
+	}
 	if s.coverage.retriesConflicts.Load() { // otherwise a conflict is just one more server error
 		faults = append(faults, plan.Conflict)
 	}

@@ -77,7 +77,7 @@ func (w *Worker) decide(at *instance.Stop) plan.Fault {
 	}
 	fault := w.fire(at, armed)
 	if r == nil { // a request counts once its reply shows that it is no poll
-		w.pass(stop{kind: kind, name: effectCalled(at.Name), isEffect: true, isCall: at.Remote, isRelayed: at.Relayed})
+		w.pass(stop{kind: kind, name: effectCalled(at.Name), isEffect: true, isCall: at.External, isRelayed: at.Relayed})
 	}
 	return fault
 }
@@ -164,7 +164,7 @@ func (w *Worker) postpone(at *instance.Stop, d Delivery) {
 func (w *Worker) fireAfterEffect(at *instance.Stop) plan.Fault {
 	d := w.afterEffect
 	w.afterEffect = nil
-	at.LosesReply = at.Remote && d.PlanStep().When == plan.During
+	at.LosesReply = at.External && d.PlanStep().When == plan.During
 	return w.take(at, d)
 }
 
@@ -253,6 +253,9 @@ func (t *Tracker) stalledInOrder(fault plan.Fault) []*Worker {
 	if len(stalled) > 0 && fault != plan.NoFault {
 		stalled[0].failedAt = time.Now()
 		stalled[0].failedAfterStall = true
+		if fault == plan.ContextCancelled && !stalled[0].process.instance.HasProcesses() {
+			go stalled[0].exitWhenIdle()
+		}
 	}
 	return stalled
 }

@@ -91,6 +91,7 @@ func (p *Profile) sweep(way path) playscenes.Sweep {
 	return playscenes.Sweep{
 		Places:        p.placesOf(way),
 		SkipsVariants: !way.isClean,
+		ReadsAhead:    way.isClean && !p.hasEvents(),
 		Skips:         func(f rows.Fault, at playscenes.Place) bool { return p.skips(way, f, at) },
 		WhyNot: func(f rows.Fault, at playscenes.Place) string {
 			return p.whyUnreachable(way, f, way.stops[at.Number-1])
@@ -98,6 +99,9 @@ func (p *Profile) sweep(way path) playscenes.Sweep {
 		Scene: func(title, words string, f rows.Fault, at playscenes.Place) playscenes.Scene {
 			words += map[rows.Moment]string{rows.InCall: " when=during", rows.AfterEffect: " when=after", rows.AfterReply: " when=after"}[f.At]
 			title = strings.Replace(title, "the request a job's ", "a job's request ", 1)
+			if f.HoldsSecond {
+				return p.sceneWithSecond(title, f.Name, at)
+			}
 			steps := way.steps(words)
 			var shows []playscenes.Moment
 			if f.Name == plan.Stall {
@@ -111,6 +115,13 @@ func (p *Profile) sweep(way path) playscenes.Sweep {
 	}
 }
 
+// sceneWithSecond has one worker, so that no other one takes the second job.
+func (p *Profile) sceneWithSecond(title string, f plan.Fault, at playscenes.Place) playscenes.Scene {
+	const workers = 1
+	steps := fmt.Sprintf("%s; w1 deliver k2; w1 continue fault=%s", p.test.Story(faultAt(plan.Stall, at.Number)), f)
+	return playscenes.Named(plan.Handler, workers, title, steps).Showing(playscenes.Any(instance.Traces(f)...)).Needing(at.Need)
+}
+
 func (p *Profile) skips(way path, f rows.Fault, at playscenes.Place) bool {
 	isWatchedWrite := at.IsEffect && !way.stops[at.Number-1].isEffect
 	isClaim := way.isClean && at.Number == 1
@@ -119,6 +130,8 @@ func (p *Profile) skips(way path, f rows.Fault, at playscenes.Place) bool {
 		return f.Name != plan.EffectRequestLost
 	case f.IsAboutRetries(), f.Name == plan.Panic:
 		return true
+	case f.HoldsSecond: // at its claim the worker holds no message yet
+		return isClaim
 	case f.Name == plan.Stall:
 		hasNoLease := p.lease == 0 || way.isOfDuplicate || isClaim
 		return hasNoLease || f.At == rows.AfterEffect

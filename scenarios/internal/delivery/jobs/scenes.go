@@ -157,7 +157,7 @@ func (p *Profile) failuresInBacklog() []playscenes.Scene {
 			if at.IsEffect {
 				return f.Name != plan.EffectRequestLost || !p.stops[at.Number-1].isEffect
 			}
-			return f.Name != plan.ServerError || at.Number == 1
+			return f.Name != plan.ServerError || f.TimesOut || at.Number == 1
 		},
 		Scene: func(title, words string, f rows.Fault, _ playscenes.Place) playscenes.Scene {
 			return p.withBacklog("several jobs waited, and "+title, "; w1 deliver k2 "+words).Showing(playscenes.Any(instance.Traces(f.Name)...))

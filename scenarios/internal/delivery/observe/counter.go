@@ -45,14 +45,21 @@ func (c Counter) With(name, key string) adapters.EffectCounter {
 	return c
 }
 
-// Apply implements [adapters.EffectCounter].
+// Apply implements [adapters.EffectCounter]. It stands for a call to another system, so it can fail after the effect has happened.
 func (c Counter) Apply(ctx context.Context) error {
 	name := c.Names.Of(c.name)
-	return c.around(ctx, instance.Stop{Name: name, External: true}, func(before *instance.Stop) error {
+	err := c.around(ctx, instance.Stop{Name: name, External: true}, func(before *instance.Stop) error {
 		c.call = before.Sent()
 		c.execute(&Request{Effect: name, Key: c.key, Execute: func() *Answer { return &Answer{} }})
+		if before.Fault == plan.EffectReplyLost {
+			return errReplyLost
+		}
 		return nil
 	})
+	if errors.Is(err, errReplyLost) {
+		c.log(model.LostReply, model.ResponseOfEffect)
+	}
+	return err
 }
 
 // ApplyTx implements [adapters.EffectCounter].
@@ -86,10 +93,15 @@ func (c Counter) around(ctx context.Context, at instance.Stop, effect func(befor
 		return err
 	}
 	err := c.At(ctx, &after)
-	if err == nil && after.LosesReply {
+	switch {
+	case err != nil || !after.LosesReply:
+		return err
+	case at.Remote:
 		return errReplyLost
+	case ctx.Err() != nil: // otherwise the code has shielded its effect from the end of the context
+		return fmt.Errorf("%w: %w", errReplyLost, ctx.Err())
 	}
-	return err
+	return nil
 }
 
 // Statement implements [adapters.EffectCounter]. The name is in hex, so that it stays text in every SQL dialect.

@@ -35,6 +35,8 @@ type Sweep struct {
 	SkipsVariants bool
 	// HasDeadlines says that each delivery has a context of its own, which a caller's deadline can end.
 	HasDeadlines bool
+	// ReadsAhead says that a worker may take a second message while it handles one. Its Scene then knows [rows.Fault.HoldsSecond].
+	ReadsAhead bool
 	// Scene returns the scene with a title. words are those of the fault and its place, for a step.
 	Scene func(title, words string, f rows.Fault, at Place) Scene
 	// Skips reports whether the fault is no question for this code, such as the end of a lease that it lacks. It may be nil.
@@ -65,6 +67,9 @@ func (s Sweep) skips(f rows.Fault, at Place) bool {
 	if f.IsDeadline() && !s.HasDeadlines {
 		return true
 	}
+	if f.HoldsSecond && !s.ReadsAhead {
+		return true
+	}
 	return s.Skips != nil && s.Skips(f, at)
 }
 
@@ -76,6 +81,8 @@ func (p Place) allows(f rows.Fault) bool {
 		return false
 	case f.At == rows.InCall, f.Name == plan.EffectReplyLost:
 		return p.IsCall
+	case f.Name == plan.ServerError && f.TimesOut:
+		return slices.ContainsFunc(p.Errors, func(e instance.ServerError) bool { return e.MayBeTimeout })
 	case f.IsAboutRetries(): // a driver repeats no request of a transaction
 		return !p.InTransaction
 	case f.Name == plan.Stall && f.At == rows.AfterReply:
@@ -85,7 +92,11 @@ func (p Place) allows(f rows.Fault) bool {
 }
 
 func (s Sweep) scenesOf(f rows.Fault, place Place) (scenes []Scene) {
-	for _, target := range place.Targets(f.Name) {
+	targets := place.Targets(f.Name)
+	if f.TimesOut { // the code cannot tell at which statement of its request that has happened
+		targets = targets[:1]
+	}
+	for _, target := range targets {
 		title := strings.Replace(f.Title, "{place}", target.Name, 1)
 		if place.OnFile {
 			title = inWordsOfFile(title)

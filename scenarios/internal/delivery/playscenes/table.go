@@ -55,6 +55,9 @@ func (t *tally) count(o *Outcome) {
 		return
 	}
 	causes := rowOf("", o.Log, "")
+	if o.Log.OfRelay() && o.Scene.Tag == rows.Stalls { // its log shows a slow broker, but no lease
+		causes = []model.Cause{model.ExpiredLease}
+	}
 	if len(causes) == 1 {
 		t.repeats[causes[0]] += o.Report.Counts.Unavoidable
 		t.aside[causes[0]] = t.aside[causes[0]].with(o.Log)

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -73,7 +74,11 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playsc
 	}
 	missed := x.conclude()
 	l := x.Recorded(scene.Title, 0)
-	return x.Judge(x.scene, l, missed, playscenes.TitleOf(l)), x, nil
+	o := x.Judge(x.scene, l, missed && !scene.NeedsOneFault, playscenes.TitleOf(l))
+	if scene.Tag == rows.Stalls && o.Report.Counts.Unavoidable > 0 {
+		s.sawTakeover.Store(true)
+	}
+	return o, x, nil
 }
 
 func (x *execution) takeSteps(ctx context.Context) error {

@@ -37,7 +37,8 @@ const (
 	marksFirst
 	marksAllUnsent
 	skipsFailed
-	skipLocked // right, unless the order matters
+	skipLocked  // right, unless the order matters
+	takesNoLock // right: two relays may both publish an event
 	newID
 	dropsID
 	neverReconnects
@@ -173,6 +174,7 @@ func (o outbox) due(ctx context.Context, tx *sql.Tx) (all []row, err error) {
 	switch o.variant {
 	case skipLocked:
 		where += ` FOR UPDATE SKIP LOCKED`
+	case takesNoLock:
 	case readsTen, marksBeyondBatch:
 		where += ` LIMIT 10 FOR UPDATE`
 	case countsAttempts, keepsDeadLetters:

@@ -61,3 +61,13 @@ func TestEventAfterOutageHasToArrive(t *testing.T) {
 		testharness.WantRemark(t, &r, "the broker fails", "wait behind its dead letter")
 	})
 }
+
+func TestRepeatsOfSlowBatchCountInRowOfLease(t *testing.T) {
+	testlevel.Long(t, "it waits for ten slow publishes")
+	t.Parallel()
+	for variant, want := range map[variant]string{takesNoLock: "at least once", skipLocked: "not tried"} {
+		r := testharness.Explore(t, onKafka(t, outbox{variant: variant}), testharness.OnlyScenes("two relays was slow|each publish was slow"))
+		testharness.WantOutcome(t, "pass", r, nil)
+		testharness.WantRows(t, &r, "a worker outlasts its lease: "+want)
+	}
+}

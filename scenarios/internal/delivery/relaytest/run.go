@@ -42,6 +42,9 @@ type suite struct {
 	// repeatInterval is the time between two publishes of an event that never ended, in nanoseconds. It is zero until then.
 	repeatInterval atomic.Int64
 
+	// sawTakeover says that an event was published twice, although its publish was only slow.
+	sawTakeover atomic.Bool
+
 	afterRefusal []request // that follow a refused one
 }
 
@@ -91,7 +94,9 @@ func (s *suite) Describe(r *checker.Report) {
 	s.NotCheckedIf(r.Verdict == checker.Pass && r.Counts.Unavoidable == 0, "the id of a duplicate, because the broker held no event twice when the plans ended")
 	s.NotAsked("Outlasts", "a slow writer or an outage of more than "+observe.Short(cmp.Or(s.Config.Loop.Outlasts, defaultFaultDuration)))
 	s.NotChecked(s.Note(note.Untested, "a crash of the database or of the broker"))
-	s.LeaveUntried(model.ExpiredLease, "only a publish was slow, and no lease has ended")
+	if !s.sawTakeover.Load() {
+		s.LeaveUntried(model.ExpiredLease, "only publishes were slow, and no other relay took their events over")
+	}
 	s.NotChecked("the orders of two processes' requests: no schedules were searched")
 }
 

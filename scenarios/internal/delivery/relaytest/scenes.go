@@ -72,7 +72,19 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 			Tagged(rows.BrokerFaults).Showing(of(1, model.PublishRefused).Times(3)...),
 		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect").Showing(crash),
 	}
-	return [][]playscenes.Scene{first, append(second, s.atPlaces()...), s.longScenes()}
+	return [][]playscenes.Scene{first, append(second, s.atPlaces()...), append(s.longScenes(), slowBatchScene())}
+}
+
+// slowBatchScene is for a relay that leases a batch, and publishes its events one by one. The other relay may take the rest over.
+func slowBatchScene() playscenes.Scene {
+	const events = 10
+	steps := playscenes.Backlog(plan.WriteStep, events)
+	for k := range events {
+		steps += fmt.Sprintf("; delivery-fault k%d fault=stall", k+1)
+	}
+	scene := sceneOf("two relays had a backlog, and each publish was slow", 2, steps).Tagged(rows.Stalls).Showing(playscenes.Any(model.PublishHeld))
+	scene.NeedsOneFault = true
+	return scene
 }
 
 // LastScenes implements [playscenes.Backlogger].

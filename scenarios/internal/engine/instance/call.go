@@ -45,6 +45,8 @@ type Script struct {
 	Recovers bool
 	// HasDeadline says that [plan.ContextCancelled] ends the context as a deadline does.
 	HasDeadline bool
+	// DeadlineAfter makes that deadline known from the start. The fault then waits for it.
+	DeadlineAfter time.Duration
 	// Renewal is the fault of the call's heartbeat.
 	Renewal plan.Renewal
 

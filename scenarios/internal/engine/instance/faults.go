@@ -30,7 +30,7 @@ func faults() []fault {
 
 		{name: plan.EffectRequestLost, told: "the effect failed", available: beforeEffect, event: model.EffectFails},
 		{name: plan.HandlerFailed, told: "the handler failed", available: atPoint, event: model.EffectFails},
-		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: beforeRemoteEffect},
+		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: beforeExternalEffect},
 		{name: plan.Panic, told: "the effect panicked", available: canPanic, event: model.EffectPanics, inject: expectPanic},
 
 		{name: plan.RequestLost, told: "a request was lost", available: overNetwork, wire: proxy.RequestLost, event: model.LostRequest},
@@ -114,7 +114,9 @@ func (s *Stop) injectFault(name plan.Fault) proxy.Kind {
 	s.Fault = name
 	s.Call.Instance.mu.Unlock()
 	s.SparedJobs = name == plan.Crash && s.mayCutOff()
-	if name == s.timesOut {
+	if name == s.timesOut && name == plan.ServerError {
+		row.wire = proxy.StatementTimeout
+	} else if name == s.timesOut {
 		s.timeOutRequest()
 	}
 	if name == s.timesOut || (name == plan.ContextCancelled && s.Call.script.HasDeadline) {
@@ -164,8 +166,8 @@ func overNetwork(s *Stop) bool { return atRequest(s) && !s.IsOnFile() }
 // hasNetwork is false beside a file, because a lasting fault hits all connections of the proxy.
 func hasNetwork(s *Stop) bool { return hasServer(s) && !UsesFile(s.Call.Instance.harness) }
 
-func beforeRemoteEffect(s *Stop) bool { return beforeEffect(s) && s.Remote }
-func canPanic(s *Stop) bool           { return beforeEffect(s) && s.recoverable }
+func beforeExternalEffect(s *Stop) bool { return beforeEffect(s) && s.External }
+func canPanic(s *Stop) bool             { return beforeEffect(s) && s.recoverable }
 
 // isDirect is false where a cancellation would race with the provider's answer.
 func isDirect(s *Stop) bool { return !s.Relayed || beforeEffect(s) || s.LosesReply }

@@ -59,6 +59,7 @@ func (g gate) Arrived(r *proxy.Request) {
 	s.IsOnKitsClient = s.connection() != nil
 	if deadline := g.host.deadline.Load(); deadline != nil {
 		s.Deadline = *deadline
+		s.hasNearDeadline = !s.Deadline.IsZero() && time.Until(s.Deadline) < LongestDeadlineWait
 	}
 	g.requests[r] = s
 	class := c.classOf(r)
@@ -226,6 +227,9 @@ func (s *Stop) logReply(at time.Time) {
 		brokenAt = at.Add(time.Microsecond)
 	}
 	row := rowOf(plan.Fault(reply.Broken))
+	if reply.Broken == proxy.StatementTimeout {
+		row = rowOf(plan.ServerError)
+	}
 	switch {
 	case reply.Lost && reply.Executed:
 		s.logAt(brokenAt, model.LostReply, r.Name)

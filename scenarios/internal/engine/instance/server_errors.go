@@ -14,6 +14,8 @@ type ServerError struct {
 	Name      string // of a later statement
 	// MayBeSkipped says that the server has failed the request by itself, perhaps at an earlier statement.
 	MayBeSkipped bool
+	// MayBeTimeout says that the kit can give the error as the server's own timeout, too.
+	MayBeTimeout bool
 }
 
 // ServerErrors lists the ways in which the server can fail a request. Only its reply tells whether it begins a transaction.
@@ -22,7 +24,7 @@ func (s *Stop) ServerErrors() (errs []ServerError) {
 	isTransaction := r.InTransaction || s.Reply.InTransaction || len(r.Failable) > 1
 	canConflict := isTransaction || s.IsOnFile() // any writer locks the whole file
 	for i, name := range r.Failable {
-		e := ServerError{Fault: plan.ServerError}
+		e := ServerError{Fault: plan.ServerError, MayBeTimeout: r.Protocol == proxy.Postgres && !s.IsOnFile()}
 		if i > 0 {
 			e.Statement, e.Name = i+1, name
 			e.MayBeSkipped = s.Reply.Failed
@@ -60,7 +62,7 @@ func (s *Stop) Aim(step *plan.Step) {
 	if step.Statement > 0 {
 		s.Request.FailAt(step.Statement)
 	}
-	if step.RequestTimesOut() {
+	if step.RequestTimesOut() || step.StatementTimesOut() {
 		s.timesOut = step.Fault
 	}
 }

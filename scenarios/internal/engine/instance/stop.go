@@ -37,7 +37,7 @@ type Stop struct {
 	Message int    // for the executor's own use
 	Name    string // of the effect
 	// External says that others see the effect at once, so its order matters. Remote says that it is a request to a provider, which
-	// can lose its reply, and which the code can abandon.
+	// the code can abandon.
 	External, Remote bool
 	// Relayed says that the code is not on this goroutine, but waits for an answer over the network.
 	Relayed bool
@@ -51,7 +51,7 @@ type Stop struct {
 
 	// Follows is set at the stop of [Stop.AfterReply]. It is the request whose reply the code has just got.
 	Follows *Stop
-	// LosesReply may be set by a script after a request to a provider. The code then gets no response.
+	// LosesReply may be set by a script after an external effect. The code then gets no response.
 	LosesReply bool
 
 	// While may be set by a script that parks the call here. It runs on a goroutine of its own, and its result resumes the call.
@@ -72,14 +72,15 @@ type Stop struct {
 	noticed     bool // the server has said that the request waits
 	blocked     bool // and the log shows that
 
-	timesOut plan.Fault // that the client sees as a timeout
-	resends  int        // how often the driver has sent the request before, and has seen a timeout
+	hasNearDeadline bool       // when the request came, the kit could have waited for its Deadline
+	timesOut        plan.Fault // that the client sees as a timeout
+	resends         int        // how often the driver has sent the request before, and has seen a timeout
 }
 
 // The errors of [Call.At].
 var (
 	ErrEffectFailed = errors.New("the effect failed (injected by effectonce)")
-	ErrCrashed      = errors.New("this worker has crashed (injected by effectonce)")
+	ErrCrashed      = errors.New(model.ErrorOfCrash)
 )
 
 // At is called by the code under test, through the executor, when it comes to a point. It returns when the call may go on, or

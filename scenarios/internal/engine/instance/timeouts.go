@@ -16,17 +16,24 @@ import (
 // A timeout is a variant of another fault: the context ends with DeadlineExceeded, or the client takes the end of its connection for
 // a timeout. So the kit need not wait for a timer.
 
+// timerDelay lets each timer for a deadline fire.
+const timerDelay = 5 * time.Millisecond
+
 // expiringContext has a deadline that passes when the kit says so. It has to be a root, because the end of a cancelled ancestor
 // would reach each child as context.Canceled.
 type expiringContext struct {
 	context.Context // only for its values
 	done            chan struct{}
 	endChild        func()
+	announced       time.Time // zero: the deadline is unknown until it has passed, so that no plan has to wait for it
 	expiredAt       time.Time // set before done is closed
 }
 
-// Deadline is known only once it has passed. Code may copy it to a context that ignores the cancel.
+// Deadline matters because code may copy it to a context that ignores the cancel.
 func (c *expiringContext) Deadline() (time.Time, bool) {
+	if !c.announced.IsZero() {
+		return c.announced, true
+	}
 	if c.Err() == nil {
 		return time.Time{}, false
 	}
@@ -50,9 +57,13 @@ func (c *expiringContext) AfterFunc(endChild func()) (stop func() bool) {
 	return func() bool { return true }
 }
 
-// withExpiry is [context.WithCancel], with a second function that ends the context as a deadline does.
-func withExpiry(parent context.Context) (ctx context.Context, cancel, expire func()) {
+// withExpiry is [context.WithCancel], with a second function that ends the context as a deadline does. That function
+// first waits for the deadline, if the context announces one.
+func withExpiry(parent context.Context, announcedAfter time.Duration) (ctx context.Context, cancel, expire func()) {
 	root := &expiringContext{Context: context.WithoutCancel(parent), done: make(chan struct{})}
+	if announcedAfter > 0 {
+		root.announced = time.Now().Add(announcedAfter)
+	}
 	ctx, cancelChild := context.WithCancel(root)
 	unlink := context.AfterFunc(parent, cancelChild)
 	cancel = func() {
@@ -60,6 +71,9 @@ func withExpiry(parent context.Context) (ctx context.Context, cancel, expire fun
 		cancelChild()
 	}
 	expire = sync.OnceFunc(func() {
+		if announcedAfter > 0 {
+			timeout.Pause(parent, time.Until(root.announced)+timerDelay)
+		}
 		root.expiredAt = time.Now()
 		close(root.done)
 		root.endChild()
@@ -70,7 +84,7 @@ func withExpiry(parent context.Context) (ctx context.Context, cancel, expire fun
 // newContext returns the context of a call. end is for a fault.
 func (s *Script) newContext(parent context.Context) (ctx context.Context, cancel, end func()) {
 	if s.HasDeadline {
-		return withExpiry(parent)
+		return withExpiry(parent, s.DeadlineAfter)
 	}
 	ctx, cancel = context.WithCancel(parent)
 	return ctx, cancel, cancel
@@ -88,7 +102,7 @@ func (s *Stop) WhyNoTimeout() string {
 	switch {
 	case !s.IsOnKitsClient:
 		return "the code opens its own client"
-	case s.Request.Protocol == proxy.MySQL:
+	case s.Request.Protocol == proxy.MySQL && !s.hasNearDeadline: // its driver shows only the end of a context
 		return "the driver hides it"
 	}
 	return ""
@@ -143,8 +157,8 @@ func hostOfRequest(alive, request context.Context) *Host {
 
 // timeoutError first lets a near deadline pass, because code may ask its context instead of the error.
 func (c *connection) timeoutError(s *Stop) error {
-	const timerDelay = 5 * time.Millisecond
-	if left := time.Until(s.Deadline); 0 < left && left < s.AwaitsDeadlineFor {
+	needsDeadline := s.Request.Protocol == proxy.MySQL && s.hasNearDeadline
+	if left := time.Until(s.Deadline); 0 < left && (left < s.AwaitsDeadlineFor || needsDeadline) {
 		timeout.Pause(s.Call.Instance.life, left+timerDelay)
 	}
 	var cause error = injectedTimeout{}

@@ -31,6 +31,10 @@ type Fault struct {
 	IsVariant bool
 	// TimesOut says that the code sees a timeout, in place of a cancellation or a broken connection.
 	TimesOut bool
+	// AnnouncesDeadline says that the code can read the deadline from the start. The plan has to wait for it then.
+	AnnouncesDeadline bool
+	// HoldsSecond says that the worker stands at the place until a second message has come. It is for workers that read ahead.
+	HoldsSecond bool
 }
 
 // IsDeadline reports whether the fault needs a caller, whose deadline ends the context.
@@ -56,7 +60,8 @@ const (
 	WithTimeout Moment = "with a timeout"
 )
 
-// NoCall is why a fault in a provider's call cannot happen at an effect. The effect then has no such moment.
+// NoCall is why a fault in a provider's call cannot happen at an effect. The effect then has no such moment. Message.Apply stands for
+// such a call.
 const NoCall = "that effect is no request to a provider"
 
 // IsAtEffect reports whether the moment is one of an effect, and not of a request.
@@ -140,6 +145,9 @@ func shutdown() Row {
 		{Name: ends, At: AfterEffect, TimesOut: true, Title: "the caller's deadline passed right after {place}"},
 		{Name: ends, At: InCall, TimesOut: true, Title: "the caller's deadline passed during {place}"},
 		{Name: ends, At: AtRequest, TimesOut: true, Title: "the caller's deadline passed during {place}", IsVariant: true},
+		{Name: ends, At: AfterEffect, TimesOut: true, AnnouncesDeadline: true, Title: "the caller's deadline passed as announced, right after {place}"},
+		{Name: ends, At: BeforeEffect, HoldsSecond: true, Title: "a worker held a second message, and shut down right before {place}"},
+		{Name: ends, At: AtRequest, HoldsSecond: true, Title: "a worker held a second message, and shut down during {place}"},
 	}}
 }
 
@@ -149,6 +157,8 @@ func crash() Row {
 		{Name: plan.Crash, At: AfterEffect, Title: "a worker crashed right after {place}"},
 		{Name: plan.Panic, At: BeforeEffect, Title: "{place} panicked", IsVariant: true},
 		{Name: plan.Crash, At: AtRequest, Title: "a worker crashed right before {place}"},
+		{Name: plan.Crash, At: BeforeEffect, HoldsSecond: true, Title: "a worker held a second message, and crashed right before {place}"},
+		{Name: plan.Crash, At: AtRequest, HoldsSecond: true, Title: "a worker held a second message, and crashed right before {place}"},
 	}}
 }
 
@@ -159,6 +169,7 @@ func storeError() Row {
 		{Name: plan.ReplyLost, At: AtRequest, Tag: LostReplies, Title: "the reply to {place} was lost"},
 		{Name: plan.ServerError, At: AtRequest, Tag: ServerErrors, Title: "the server failed {place}"},
 		{Name: plan.Conflict, At: AtRequest, Tag: ServerErrors, Title: "a serialization failure hit {place}", IsVariant: true},
+		{Name: plan.ServerError, At: AtRequest, Tag: ServerErrors, TimesOut: true, Title: "the server cancelled {place} at a timeout", IsVariant: true},
 		{Name: plan.RequestLost, At: AtRequest, Tag: Timeouts, TimesOut: true, Title: "{place} timed out before the server had it"},
 		{Name: plan.ReplyLost, At: AtRequest, Tag: Timeouts, TimesOut: true, Title: "{place} timed out after the server had it", IsVariant: true},
 		{Name: plan.Outage, At: AtRequest, Tag: Outages, Title: "an outage began at {place}"},
