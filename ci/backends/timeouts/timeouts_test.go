@@ -53,9 +53,11 @@ func kindOf(err error) (k kind) {
 type request func(context.Context) error
 
 // withDeadline ignores the end of the caller's context, so that only the request can time out.
-func withDeadline(send request) request {
+func withDeadline(send request) request { return within(timeout, send) }
+
+func within(limit time.Duration, send request) request {
 	return func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
 		return send(ctx)
 	}
@@ -131,8 +133,10 @@ func TestMariaDB(t *testing.T) {
 	defer server.Close()
 	bare := scenarios.Must(sql.Open("mysql", server.DSN()))
 	defer bare.Close()
-	quick := func(db *sql.DB) request { return withDeadline(executing(db, `UPDATE visits SET id = 'a'`)) }
-	wantInjected(t, db, quick, withDeadline(executing(bare, `SELECT SLEEP(5)`)))
+	for _, limit := range []time.Duration{timeout, time.Minute} { // the kit waits only for the first one
+		quick := func(db *sql.DB) request { return within(limit, executing(db, `UPDATE visits SET id = 'a'`)) }
+		wantInjected(t, db, quick, withDeadline(executing(bare, `SELECT SLEEP(5)`)))
+	}
 }
 
 func TestRedis(t *testing.T) {

@@ -61,17 +61,20 @@ func (c conn) CheckNamedValue(value *driver.NamedValue) error {
 
 func (c conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
 	instance.BeforeRequest(c.alive, ctx)
-	return c.fullConn.BeginTx(ctx, options)
+	result, err := c.fullConn.BeginTx(ctx, options)
+	return result, instance.ErrorOfRequest(c.alive, ctx, err)
 }
 
 func (c conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	instance.BeforeRequest(c.alive, ctx)
-	return c.fullConn.ExecContext(ctx, query, args)
+	result, err := c.fullConn.ExecContext(ctx, query, args)
+	return result, instance.ErrorOfRequest(c.alive, ctx, err)
 }
 
 func (c conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	instance.BeforeRequest(c.alive, ctx)
-	return c.fullConn.QueryContext(ctx, query, args)
+	result, err := c.fullConn.QueryContext(ctx, query, args)
+	return result, instance.ErrorOfRequest(c.alive, ctx, err)
 }
 
 func (c conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
@@ -89,10 +92,12 @@ type stmt struct {
 
 func (s stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
 	instance.BeforeRequest(s.alive, ctx)
-	return s.fullStmt.ExecContext(ctx, args)
+	result, err := s.fullStmt.ExecContext(ctx, args)
+	return result, instance.ErrorOfRequest(s.alive, ctx, err)
 }
 
 func (s stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 	instance.BeforeRequest(s.alive, ctx)
-	return s.fullStmt.QueryContext(ctx, args)
+	result, err := s.fullStmt.QueryContext(ctx, args)
+	return result, instance.ErrorOfRequest(s.alive, ctx, err)
 }

@@ -31,24 +31,30 @@ func (p *Profile) Scenes() []playscenes.Scene {
 	for _, way := range p.paths() {
 		ofPaths = append(ofPaths, p.sweep(way).Scenes()...)
 	}
-	faults, shutdowns := splitOff(ofPaths, rows.Shutdowns)
-	faults, stalls := splitOff(faults, rows.Stalls)
+	faults, shutdowns := splitOff(ofPaths, func(s playscenes.Scene) bool { return s.Tag == rows.Shutdowns })
+	faults, stalls := splitOff(faults, func(s playscenes.Scene) bool { return s.Tag == rows.Stalls })
+	faults, withSecond := splitOff(faults, stallsFirst)
 	if p.recovery != "" {
 		return slices.Concat(p.stallsOfRecovery(), faults, shutdowns)
 	}
 	return slices.Concat(p.scenesOfAcks(), p.backlog(), faults, p.failuresInBacklog(), p.earlyRetries(), p.meetings(),
-		stalls, p.stalledTakeovers(), shutdowns)
+		stalls, withSecond, p.stalledTakeovers(), shutdowns)
 }
 
-func splitOff(scenes []playscenes.Scene, tag rows.Tag) (others, tagged []playscenes.Scene) {
+// stallsFirst reports whether a job stands still before it meets its fault.
+func stallsFirst(s playscenes.Scene) bool {
+	return slices.ContainsFunc(s.Plan.Steps, func(step plan.Step) bool { return step.Fault == plan.Stall })
+}
+
+func splitOff(scenes []playscenes.Scene, matches func(playscenes.Scene) bool) (others, matching []playscenes.Scene) {
 	for _, s := range scenes {
-		if s.Tag == tag {
-			tagged = append(tagged, s)
+		if matches(s) {
+			matching = append(matching, s)
 		} else {
 			others = append(others, s)
 		}
 	}
-	return others, tagged
+	return others, matching
 }
 
 // nameOfStop adds the number if an earlier stop has the same name.

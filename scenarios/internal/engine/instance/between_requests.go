@@ -74,6 +74,7 @@ func BeforeRequest(alive, request context.Context) {
 	}
 	deadline, _ := request.Deadline()
 	h.deadline.Store(&deadline)
+	h.hidesTimeout.Store(false)
 	p := h.postponed.Load()
 	if p == nil || p.from.isUnanswered() {
 		return

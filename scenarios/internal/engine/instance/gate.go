@@ -59,7 +59,6 @@ func (g gate) Arrived(r *proxy.Request) {
 	s.IsOnKitsClient = s.connection() != nil
 	if deadline := g.host.deadline.Load(); deadline != nil {
 		s.Deadline = *deadline
-		s.hasNearDeadline = !s.Deadline.IsZero() && time.Until(s.Deadline) < LongestDeadlineWait
 	}
 	g.requests[r] = s
 	class := c.classOf(r)

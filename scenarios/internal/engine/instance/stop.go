@@ -72,9 +72,8 @@ type Stop struct {
 	noticed     bool // the server has said that the request waits
 	blocked     bool // and the log shows that
 
-	hasNearDeadline bool       // when the request came, the kit could have waited for its Deadline
-	timesOut        plan.Fault // that the client sees as a timeout
-	resends         int        // how often the driver has sent the request before, and has seen a timeout
+	timesOut plan.Fault // that the client sees as a timeout
+	resends  int        // how often the driver has sent the request before, and has seen a timeout
 }
 
 // The errors of [Call.At].

@@ -102,7 +102,7 @@ func (s *Stop) WhyNoTimeout() string {
 	switch {
 	case !s.IsOnKitsClient:
 		return "the code opens its own client"
-	case s.Request.Protocol == proxy.MySQL && !s.hasNearDeadline: // its driver shows only the end of a context
+	case s.Request.Protocol == proxy.MySQL && s.Deadline.IsZero(): // its driver shows only the end of a context
 		return "the driver hides it"
 	}
 	return ""
@@ -147,6 +147,15 @@ func AfterRequest(alive, request context.Context, err error) {
 	}
 }
 
+// ErrorOfRequest is for the hook of a driver that hides the error of its socket. It returns what that driver gives at the deadline
+// of a request, if the kit has let the request time out.
+func ErrorOfRequest(alive, request context.Context, err error) error {
+	if h := hostOfRequest(alive, request); h != nil && err != nil && h.hidesTimeout.Swap(false) {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
 // hostOfRequest is nil outside a call. The client of a store outlives its instances, so only the request knows the current one.
 func hostOfRequest(alive, request context.Context) *Host {
 	if h := HostOf(alive); h != nil {
@@ -157,8 +166,8 @@ func hostOfRequest(alive, request context.Context) *Host {
 
 // timeoutError first lets a near deadline pass, because code may ask its context instead of the error.
 func (c *connection) timeoutError(s *Stop) error {
-	needsDeadline := s.Request.Protocol == proxy.MySQL && s.hasNearDeadline
-	if left := time.Until(s.Deadline); 0 < left && (left < s.AwaitsDeadlineFor || needsDeadline) {
+	s.Call.Instance.host.hidesTimeout.Store(s.Request.Protocol == proxy.MySQL && !s.Deadline.IsZero())
+	if left := time.Until(s.Deadline); 0 < left && left < s.AwaitsDeadlineFor {
 		timeout.Pause(s.Call.Instance.life, left+timerDelay)
 	}
 	var cause error = injectedTimeout{}
