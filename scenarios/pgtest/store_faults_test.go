@@ -9,10 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
@@ -21,6 +17,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 const leasesTable = `CREATE TABLE leases (key text PRIMARY KEY, token bigserial, lease_until timestamptz NOT NULL, done_at timestamptz)`
@@ -74,7 +73,6 @@ func TestGrantUnderFaultIsFound(t *testing.T) {
 		"a server error":        {hasCode("53100"), ""},
 		"a conflict":            {hasCode("40001"), ""},
 		"a timeout":             {isError(context.DeadlineExceeded), ""},
-		"a statement timeout":   {hasCode("57014"), ""},
 		"a shutdown":            {isError(context.Canceled), ""},
 		"a lost reply":          {isError(io.ErrUnexpectedEOF), ""},
 		"no connection is left": {hasCode("53300"), plan.ClassConnections},

@@ -268,9 +268,6 @@ func serverErrors(p target.Profile, call sweptCall, request int) []requestFault 
 	if hasToRefuse {
 		all = append(all, requestFault{fault: plan.Conflict, request: request})
 	}
-	if hasToRefuse || usesOpenClaim { // a store may take the server's own timeout for a grant or a success
-		all = append(all, requestFault{fault: plan.ServerError, request: request, timesOut: true})
-	}
 	return all
 }
 

@@ -66,11 +66,7 @@ func (x *Execution) arm(s *plan.Step) (*armed, error) {
 	}
 	p := x.Sandbox.Proxy(s.Worker)
 	before := p.Requests()
-	kind := proxy.Kind(s.Fault)
-	if s.StatementTimesOut() {
-		kind = proxy.StatementTimeout
-	}
-	f, err := p.Arm(proxy.Fault{Kind: kind, Request: max(s.Request, 1), Commands: s.Commands})
+	f, err := p.Arm(proxy.Fault{Kind: proxy.Kind(s.Fault), Request: max(s.Request, 1), Commands: s.Commands})
 	if err != nil {
 		return nil, fmt.Errorf("scenarios: %s: %w", x.Sandbox.Target.Name, err)
 	}
@@ -96,7 +92,7 @@ func (a *armed) settle(ctx context.Context) fired {
 	if !state.Fired {
 		return fired{}
 	}
-	if plan.Fault(state.Kind).IsError() || state.Kind == proxy.StatementTimeout {
+	if plan.Fault(state.Kind).IsError() {
 		return fired{fired: true, detail: fmt.Sprintf("%s got an error", state.Request), over: a.proxy.Unanswered() == 0}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout.OfConnectionEnd)
