@@ -20,6 +20,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
+	_ "github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
