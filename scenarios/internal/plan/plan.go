@@ -169,7 +169,10 @@ func (s *Step) StatementTimesOut() bool { return s.TimedOut && s.Fault == Server
 func (s *Step) ContextTimesOut() bool { return s.TimedOut && s.Fault == ContextCancelled }
 
 func (s *Step) hasTimeout() bool {
-	return s.RequestTimesOut() || s.StatementTimesOut() || s.ContextTimesOut() || (s.TimedOut && s.Cancelled)
+	if s.TimedOut && s.Cancelled { // the deadline has passed before the call
+		return true
+	}
+	return s.RequestTimesOut() || s.StatementTimesOut() || s.ContextTimesOut()
 }
 
 // IsCall reports whether the step calls the store.

@@ -137,7 +137,8 @@ func (s *suite) skips(p path, f rows.Fault, at playscenes.Place) bool {
 		return f.Then != 0 || f.Name == plan.Outage || f.TimesOut
 	case f.AnnouncesDeadline: // only a request after the effect can carry a copy of it
 		outlastsLease := !s.Claimless && s.announcedDeadline() > s.times.minLease/2
-		return !p.isMain() || s.Upstream == "" || !s.clean.hasExternalEffect || outlastsLease
+		canFollowEffect := s.Upstream != "" && s.clean.hasExternalEffect
+		return !p.isMain() || !canFollowEffect || outlastsLease
 	case f.Then == rows.RivalBeforeRetry: // on the other paths, the search has each order with one fault
 		return p.kind != afterFailedWork
 	case f.At == rows.InCall: // a process that gets SIGTERM may wait for the response
