@@ -136,9 +136,13 @@ func (s *suite) skips(p path, f rows.Fault, at playscenes.Place) bool {
 	case p.kind == ofEarlyDuplicate: // the other worker's lease must not end meanwhile
 		return f.Then != 0 || f.Name == plan.Outage || f.TimesOut
 	case f.AnnouncesDeadline: // only a request after the effect can carry a copy of it
-		outlastsLease := !s.Claimless && s.announcedDeadline() > s.times.minLease/2
 		canFollowEffect := s.Upstream != "" && s.clean.hasExternalEffect
-		return !p.isMain() || !canFollowEffect || outlastsLease
+		if !p.isMain() || !canFollowEffect {
+			return true
+		}
+		outlastsLease := !s.Claimless && s.announcedDeadline() > s.times.minLease/2
+		s.NotCheckedIf(outlastsLease, "a save that copies the caller's deadline, because the lease is too short to wait for one")
+		return outlastsLease
 	case f.Then == rows.RivalBeforeRetry: // on the other paths, the search has each order with one fault
 		return p.kind != afterFailedWork
 	case f.At == rows.InCall: // a process that gets SIGTERM may wait for the response
