@@ -46,7 +46,11 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 	if !hasClaim || s.workers.fetch || !s.ages() {
 		return nil
 	}
-	for _, p := range s.failuresWithClaim() {
+	triesPanic, err := s.mayRenewAfterPanic(ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range s.failuresWithClaim(triesPanic) {
 		afterFailure, err := s.sendsAfter(ctx, p)
 		if err != nil {
 			return err
@@ -61,12 +65,26 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 	return nil
 }
 
+// mayRenewAfterPanic reports whether it is worth one lease of real time to find that out. A long lease hides its heartbeat, so
+// the option RecoversPanics asks for that wait. Each middleware has that option, so it also needs a goroutine that could renew.
+// [suite.watchForRenewals] notices a heartbeat without one.
+func (s *suite) mayRenewAfterPanic(ctx context.Context) (bool, error) {
+	switch {
+	case s.times.hasHeartbeat || s.Config.RenewsClaims:
+		return s.survivesPanics(), nil
+	case !s.Config.RecoversPanics:
+		return false, nil
+	case !s.http.isMiddleware.Load() || s.startsProcesses():
+		return true, nil
+	}
+	ofWorker, _, err := s.findOwnGoroutines(ctx)
+	return len(ofWorker) > 0, err
+}
+
 // failuresWithClaim returns plans in which a worker survives a failure, and another one gets the message.
-func (s *suite) failuresWithClaim() (plans []*plan.Plan) {
+func (s *suite) failuresWithClaim(triesPanic bool) (plans []*plan.Plan) {
 	var failures []plan.Fault
-	// Each failure costs one lease of real time. A long lease hides its heartbeat, so only an option asks for that wait.
-	mayHaveHeartbeat := s.times.hasHeartbeat || s.Config.RenewsClaims
-	if s.Config.RecoversPanics || (s.survivesPanics() && mayHaveHeartbeat) {
+	if triesPanic {
 		failures = append(failures, plan.Panic)
 	}
 	if s.times.hasHeartbeat {
