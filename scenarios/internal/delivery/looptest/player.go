@@ -17,7 +17,7 @@ import (
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx, scenes)
 	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAlone(ctx, scene, s.Allowed())
+		return s.PlayAmongOthers(ctx, s, scene)
 	}
 	endsBatch := func(o *playscenes.Outcome) bool { return o.IsProof() || o.HasWaited() }
 	outcomes, err := playscenes.SideBySide(ctx, scenes, parallelPlans(s.Harness, s.Config), play, endsBatch)

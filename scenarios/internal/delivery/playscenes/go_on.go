@@ -31,6 +31,9 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 		return s.reportOfFindings(findings.FailedFast)
 	}
 	found(s.reportOfFindings(""))
+	if o := s.firstFailed; o.isFaithful || o.HasWaited() { // its scene would wait again
+		s.setAside(o)
+	}
 	if s.Config.Progress != nil {
 		s.Config.Progress(fmt.Sprintf("%s: found %s when %s; looking for further bugs", s.Name, f.Result, f.When))
 	}
@@ -159,10 +162,15 @@ func (s *Series) hideIfKnown(o *Outcome) {
 // postponeFurtherViolations takes those that ran beside the first finding.
 func (s *Series) postponeFurtherViolations() {
 	for _, o := range s.furtherViolations {
-		s.postpone(o)
-		s.tally.hidden[o.Scene.Title] = o.Report.Reasons[0].Wrong
+		s.setAside(o)
 	}
 	s.furtherViolations = nil
+}
+
+// setAside keeps a violation for the table, so that its scene does not run again.
+func (s *Series) setAside(o *Outcome) {
+	s.postpone(o)
+	s.tally.hidden[o.Scene.Title] = o.Report.Reasons[0].Wrong
 }
 
 // withoutSlowScenes spares a red run the scenes that would multiply its time.

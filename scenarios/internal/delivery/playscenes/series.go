@@ -105,6 +105,7 @@ type Series struct {
 	lastDrawn         []Scene           // may have run beside a failed one
 
 	tally          tally
+	firstFailed    *Outcome   // the run of the first finding
 	isGoingOn      bool       // after the first finding
 	skippedScene   string     // the title of a slow scene that such a run has left out
 	postponesWaits bool       // see [Series.confirmPostponed]
@@ -226,6 +227,7 @@ func (s *Series) conclude(ctx context.Context, failure *Outcome, err error, foun
 // finish makes the report of a confirmed violation.
 func (s *Series) finish(ctx context.Context, failed *Outcome) (checker.Report, error) {
 	activity.Of(ctx).Enter("shrinking and repeating the failed plan")
+	s.firstFailed = failed
 	failed = s.withoutBystanders(ctx, s.shrink(ctx, failed)) // no finding is known yet
 	r := s.Failure(failed)
 	var err error

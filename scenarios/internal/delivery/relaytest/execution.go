@@ -43,11 +43,14 @@ const partitions = 3
 
 // PlayAlone implements [playscenes.Player]. Without shortcuts it takes a new database.
 func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
-	o, _, err := s.play(ctx, scene, allowed)
+	o, _, err := s.play(ctx, scene, allowed, (*execution).letRecover)
 	return o, err
 }
 
-func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, *execution, error) {
+// lastWait follows the steps of a plan.
+type lastWait func(*execution, context.Context)
+
+func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playscenes.Shortcuts, wait lastWait) (*playscenes.Outcome, *execution, error) {
 	lane, err := s.takeLane(ctx, allowed)
 	if err != nil {
 		return nil, nil, err
@@ -69,7 +72,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playsc
 			e.faults = append(e.faults, &fault{Step: step, left: max(1, step.Rounds)})
 		}
 	}
-	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan)), s.giveBack(ctx, lane)); err != nil {
+	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan), wait), s.giveBack(ctx, lane)); err != nil {
 		return nil, nil, err
 	}
 	missed := x.conclude()
@@ -81,7 +84,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playsc
 	return o, x, nil
 }
 
-func (x *execution) takeSteps(ctx context.Context) error {
+func (x *execution) takeSteps(ctx context.Context, wait lastWait) error {
 	n := partitions
 	if x.Loop.Acks {
 		n = 1
@@ -105,7 +108,7 @@ func (x *execution) takeSteps(ctx context.Context) error {
 	x.isDown = false // a shrunk plan may lack the clock step
 	x.Mu.Unlock()
 	x.finishAll(ctx)
-	x.letRecover(ctx)
+	wait(x, ctx)
 	x.Mu.Lock()
 	x.faultsDisabled = true
 	x.Mu.Unlock()

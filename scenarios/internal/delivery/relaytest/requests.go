@@ -93,11 +93,17 @@ const refusesFirst = "write k1; write k2; delivery-fault k1 fault=publish-refuse
 
 // learnRefusal finds the requests that follow a refused publish. It ignores a violation, because a scene has the same situation.
 func (s *suite) learnRefusal(ctx context.Context) error {
-	_, x, err := s.play(ctx, sceneOf("", 1, running+"delivery-fault k2 fault=publish-refused; write k2"), s.Allowed())
+	scene := sceneOf("", 1, running+"delivery-fault k2 fault=publish-refused; write k2")
+	_, x, err := s.play(ctx, scene, s.Allowed(), (*execution).awaitRound)
 	if err == nil {
 		s.afterRefusal = rig.Locked(&x.Mu, func() []request { return x.round.requests })
 	}
 	return err
+}
+
+// awaitRound need not wait for the event, which the relay may have lost or put off. A relay that returns has ended its round.
+func (x *execution) awaitRound(ctx context.Context) {
+	x.await(ctx, x.recoveryTime(), func(isLate bool) bool { return isLate || x.round.isOver || x.Returns > 0 })
 }
 
 // atPlaces brings the faults of package rows to a publish, and to the requests after it.

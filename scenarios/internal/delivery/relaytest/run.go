@@ -104,7 +104,7 @@ func (s *suite) Describe(r *checker.Report) {
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
 	ctx = s.AmongOthers(ctx, scenes)
 	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAlone(ctx, scene, s.Allowed())
+		return s.PlayAmongOthers(ctx, s, scene)
 	}
 	return playscenes.SideBySide(ctx, scenes, parallelPlans, play, (*playscenes.Outcome).Violated)
 }

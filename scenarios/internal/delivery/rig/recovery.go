@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
 
 // A stuck program makes each plan wait for the whole recovery time. This file ends the waits of the other plans once one plan has
@@ -30,6 +31,23 @@ func (r *Rig) AmongOthers(ctx context.Context, scenes []playscenes.Scene) contex
 		return ctx
 	}
 	return context.WithValue(ctx, timeoutsBeforeKey{}, Locked(&r.recovery.mu, func() int { return r.recovery.timeouts }))
+}
+
+// convincingWait is more than the other plans can delay one, even if all of them share a lock.
+const convincingWait = 30 * time.Second
+
+// PlayAmongOthers plays one of several plans of a loop or a relay. In a run that fills its table, the reruns of the violations
+// would take the recovery time one after the other. So there a plan takes no shortcut, and needs no rerun if it has waited in vain.
+// The first finding of a test has always failed alone, too.
+func (r *Rig) PlayAmongOthers(ctx context.Context, p playscenes.Player, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	if !scene.FillsTable || r.Config.Recovery() < convincingWait {
+		return p.PlayAlone(ctx, scene, r.Allowed())
+	}
+	o, err := p.PlayAlone(callsite.Record(ctx), scene, playscenes.NoShortcuts)
+	if err == nil && o.HasWaited() {
+		o.MarkFaithful()
+	}
+	return o, err
 }
 
 func (r *recovery) note(o *playscenes.Outcome) {
