@@ -56,8 +56,9 @@ const (
 	buriesAfterDead  // as keepsDeadLetters, but after the first dead letter it gives up each event unsent
 	buriesItsKey     // right: the same for the key of that dead letter only
 	marksOnlyFirstTry
-	sendsAgainLater // whatever it has sent, a second later
-	marksLate       // right: it sends each event for a second, as if it saved its progress rarely
+	sendsAgainLater  // whatever it has sent, a second later
+	marksFirstInTurn // as marksFirst, and the relays of all plans share a lock
+	marksLate        // right: it sends each event for a second, as if it saved its progress rarely
 
 	noAcks
 	leaderAck
@@ -215,7 +216,14 @@ func (o outbox) due(ctx context.Context, tx *sql.Tx) (all []row, err error) {
 	return all, errors.Join(err, rows.Err())
 }
 
+var oneRound sync.Mutex
+
 func (o outbox) round(ctx context.Context, db *sql.DB, send publish) error {
+	if o.variant == marksFirstInTurn {
+		oneRound.Lock()
+		defer oneRound.Unlock()
+		o.variant = marksFirst
+	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err

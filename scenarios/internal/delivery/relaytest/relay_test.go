@@ -67,6 +67,15 @@ func TestWrongRelays(t *testing.T) {
 	}.run(t, "RowBesideTransaction", "MarksFirst", "RoundRobin", "NewID")
 }
 
+// The further rows of a table get no rerun alone. A plan that only waits for the lock of another one must not turn its row red.
+func TestTableWithDefaultRecovery(t *testing.T) {
+	testlevel.Long(t, "it waits for lost events in real time")
+	t.Parallel()
+	r, err := testharness.Run(t, onKafka(t, outbox{variant: marksFirstInTurn}), testharness.FillsTable)
+	testharness.WantOutcome(t, "MISSING", r, err)
+	testharness.WantRows(t, &r, "a worker crashes: MISSING", "the broker fails: MISSING", "a writer commits late: at least once")
+}
+
 func TestRightRelays(t *testing.T) {
 	testlevel.CI(t, "it runs whole tests of relays")
 	const all = "pass … in order per key … two writers committed out of order; a writer crashed right after its commit; the broker refused a publish;"
