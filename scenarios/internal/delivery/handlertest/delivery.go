@@ -34,6 +34,7 @@ type delivery struct {
 	gaveUp            bool                     // the kit has ended its context, because it took too long
 	arrivals          sync.Map                 // see [delivery.keepsSending]
 	effectStopsPassed atomic.Int64             // how many stops before and after effects it has passed
+	hasFurtherSteps   atomic.Bool              // in the schedule that runs again
 	lag               time.Duration            // of a loop's commit behind its work
 
 	mu                sync.Mutex

@@ -130,7 +130,7 @@ func (d *delivery) awaitEnd(ctx context.Context) (solo.End, error) {
 			d.lag = quiet.Quiet
 			return end, nil
 		}
-		if quiet.Quiet > factor*s.silenceTimeout(true) && quiet.Quiet > s.silenceTimeout(d.hasLeftUsualPath()) {
+		if quiet.Quiet > factor*s.silenceTimeout(true) && quiet.Quiet > s.silenceTimeout(d.mayStayAsleep()) {
 			s.loop.hasSlept.Store(true)
 			d.execution.crashesAfterSilence.Add(1)
 			d.execution.logCrash(d.consumer)
@@ -156,6 +156,23 @@ func (s *suite) silenceTimeout(mayBackOff bool) time.Duration {
 		return instance.DefaultPatience*3/5 + 2*s.clean.workTime + time.Duration(s.loop.lag.Load())
 	}
 	return 4*instance.DefaultPatience + 4*s.clean.deliveryTime + s.loop.StartsWithin/4
+}
+
+// mayStayAsleep is false in the rerun of a schedule in which the loop has woken up. A back-off near the timeout would
+// otherwise make that rerun a matter of chance.
+func (d *delivery) mayStayAsleep() bool { return d.hasLeftUsualPath() && !d.hasFurtherSteps.Load() }
+
+// awaitEndOfBackOff lets an idle loop come to the next step of its schedule. [delivery.awaitEnd] limits the wait.
+func (x *execution) awaitEndOfBackOff(ctx context.Context, d *delivery) error {
+	isAsleep := func() bool {
+		_, isIdle := d.progress()
+		return isIdle && !d.IsOver()
+	}
+	if x.suite.loop == nil || !isAsleep() {
+		return nil
+	}
+	x.Poll(ctx, func(*timeout.Stopwatch) bool { return !isAsleep() })
+	return x.awaitRest(ctx)
 }
 
 // hasLeftUsualPath reports whether the delivery has had a failure, or other replies than a new message gets.

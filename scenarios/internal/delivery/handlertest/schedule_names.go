@@ -66,10 +66,15 @@ func (x *execution) goToRequest(ctx context.Context, step plan.Step, later []pla
 	if step.Verb != plan.NextStep || d == nil {
 		return true, nil
 	}
+	if err := x.awaitEndOfBackOff(ctx, d); err != nil {
+		return false, err
+	}
+	movesOn := func(s plan.Step) bool { return s.Verb == plan.NextStep && s.Worker == step.Worker }
+	d.hasFurtherSteps.Store(slices.ContainsFunc(later, movesOn))
 	isNamed := step.Sent.Kind == anyEffect || x.suite.keepsName(step.Sent)
 	for range maxExtraRequests {
 		here := x.nameOfStop(d.Stop())
-		movesHere := func(s plan.Step) bool { return s.Verb == plan.NextStep && s.Worker == step.Worker && s.Sent == here }
+		movesHere := func(s plan.Step) bool { return movesOn(s) && s.Sent == here }
 		switch {
 		case here == step.Sent, d.Stop() == nil:
 			return true, nil

@@ -56,7 +56,8 @@ func (s *Series) playSchedules(ctx context.Context) (failed *Outcome, err error)
 		schedules.Least *= slowdown
 	}
 	schedules.First, schedules.Races = 2*schedules.Least, schedules.Least
-	if s.Config.Complete {
+	waitsInVain := s.forbidden.Has(Aged) && len(s.doubtsOfOneRow) > 0 // for a lease in each schedule, and no pass can be complete
+	if s.Config.Complete && !waitsInVain {
 		schedules.First = config.Uncapped
 		schedules.Races = config.Uncapped
 		schedules.Main = config.Uncapped
