@@ -9,7 +9,12 @@ import (
 )
 
 func TestResetDatabaseIsAsNew(t *testing.T) {
-	d := pgtest.Database[*sql.DB](t, `CREATE TABLE outbox (id serial); INSERT INTO outbox DEFAULT VALUES`)
+	t.Run("small", func(t *testing.T) { testReset(t, "") })
+	t.Run("with an undo log", func(t *testing.T) { testReset(t, `CREATE TABLE orders AS SELECT generate_series(1, 1000) AS n`) })
+}
+
+func testReset(t *testing.T, moreTables string) {
+	d := pgtest.Database[*sql.DB](t, `CREATE TABLE outbox (id serial); INSERT INTO outbox DEFAULT VALUES;`+moreTables)
 	namespace, db := testharness.Connect(t, d)
 	db.SetMaxIdleConns(0) // a reset ends the sessions
 	reset := d.Data[0].Reusable(t.Context(), namespace)

@@ -78,11 +78,14 @@ func (d *databases) remember(ctx context.Context, name string) *spare {
 	if err != nil {
 		return db
 	}
-	err = pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences)
+	restore, err := d.save(ctx, name) // first, because it may create the table of the undo log
 	if err != nil {
 		return db
 	}
-	db.restore, _ = d.save(ctx, name) // nil after an error
+	err = pool.QueryRow(ctx, "SELECT ("+listRelations+"), ("+saveSequences+")").Scan(&db.relations, &db.sequences)
+	if err == nil {
+		db.restore = restore
+	}
 	return db
 }
 

@@ -1,15 +1,16 @@
 package handlertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -17,42 +18,27 @@ import (
 // the first lane. If it comes to a long wait, it ends there and begins again in the background. The series plays it once more after
 // its other plans, and then gets the outcome of that run.
 
-// errMustWait ends a run that has come to a long wait in real time.
-var errMustWait = errors.New("handlertest: the plan has to wait in real time")
-
-// backgroundRuns are the runs that have begun before the series needs them.
+// backgroundRuns is what the suite knows about runs in the background.
 type backgroundRuns struct {
 	probe      sync.Once
 	isPossible bool
 	told       sync.Once // the user, of the first long confirmation
-
-	mu   sync.Mutex
-	runs map[runKey]*backgroundRun
 }
 
-// runKey has all that changes the course of a run on new workers.
-type runKey struct {
-	title, plan            string
-	control                playscenes.Control
-	realTimeUpTo, patience time.Duration
-}
-
-func keyOf(scene playscenes.Scene, m mode) runKey {
-	return runKey{scene.Title, scene.Plan.OneLine(), m.control, m.realTimeUpTo, m.patience}
-}
-
-type backgroundRun struct {
-	task    *rig.Task
-	outcome *playscenes.Outcome
-	fails   bool // the series may take the verdict of the outcome back
+func keyOf(scene playscenes.Scene, m mode) rig.RunKey {
+	key := rig.KeyOf(scene)
+	key.Control = m.control
+	key.RealTimeUpTo = m.realTimeUpTo
+	key.Patience = m.patience
+	return key
 }
 
 // longestWaitInPlace is the longest real wait that may hold up the other plans. It is zero if most plans have such waits.
 func (s *suite) longestWaitInPlace(onWait playscenes.OnWait) time.Duration {
 	switch {
-	case !s.ages() || s.workers.doJobs:
+	case !s.ages():
 		return 0
-	case onWait == playscenes.IsDropped:
+	case onWait == playscenes.IsDropped, s.workers.doJobs:
 		return shortWait
 	case s.times.hasHeartbeat || s.Config.RenewsClaims: // with a short lease, it must not compete for a processor
 		return shortWait
@@ -62,7 +48,7 @@ func (s *suite) longestWaitInPlace(onWait playscenes.OnWait) time.Duration {
 
 // canWaitInBackground must be called while the caller has no lane.
 func (s *suite) canWaitInBackground(ctx context.Context) bool {
-	if !s.backends.isSetUp || s.workers.doJobs || !s.mayUseLanes() {
+	if !s.backends.isSetUp || !s.hasSeparateLanes() {
 		return false
 	}
 	s.background.probe.Do(func() { s.background.isPossible = s.worksBesideStalledWorker(ctx) })
@@ -77,59 +63,58 @@ func (s *suite) worksBesideStalledWorker(ctx context.Context) (works bool) {
 		return false
 	}
 	defer s.CloseLane(l)
-	err = s.execute(ctx, s.withClaim(plan.Stall, ""), s.quickly(), func(ctx context.Context, _ *execution) error {
+	stall := cmp.Or(s.jobs.StallAtWork(), s.withClaim(plan.Stall, ""))
+	err = s.execute(ctx, stall, s.quickly(), func(ctx context.Context, _ *execution) error {
 		works = s.tryLane(ctx, s.withIdleWorkers().forPurpose(probing).in(l), func() bool { return true })
 		return nil
 	})
 	return works && err == nil
 }
 
-// startInBackground returns the earlier run, if such a run has begun already. The oracle must know plans of this size.
-func (s *suite) startInBackground(ctx context.Context, scene playscenes.Scene, m mode) *backgroundRun {
-	b := &s.background
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	key := keyOf(scene, m)
-	if run := b.runs[key]; run != nil {
-		return run
-	}
-	run := &backgroundRun{}
-	run.task = s.InBackground(callsite.Record(ctx), func(ctx context.Context, l *rig.Lane) (err error) {
-		run.outcome, err = s.playNow(ctx, scene, m.in(l))
-		run.fails = err == nil && run.outcome.Violated()
-		return err
+// inBackground starts a run in a new lane.
+func (s *suite) inBackground(ctx context.Context, play rig.LanePlay) *rig.Task {
+	return s.InBackground(ctx, func(ctx context.Context, l *rig.Lane) (*playscenes.Outcome, error) {
+		if !l.Data.Restores() { // it shares its data with other lanes
+			return nil, rig.ErrNoLane
+		}
+		return play(ctx, l)
 	})
-	b.runs[key] = run
-	return run
+}
+
+// startInBackground returns the earlier run, if such a run has begun already. The oracle must know plans of this size.
+func (s *suite) startInBackground(ctx context.Context, scene playscenes.Scene, m mode) *rig.Task {
+	key := keyOf(scene, m)
+	if task := s.Kept(key); task != nil {
+		return task
+	}
+	task := s.inBackground(ctx, func(ctx context.Context, l *rig.Lane) (*playscenes.Outcome, error) {
+		return s.playNow(ctx, scene, m.in(l))
+	})
+	s.Keep(key, task)
+	return task
 }
 
 func (s *suite) isInBackground(scene playscenes.Scene, m mode) bool {
-	return rig.Locked(&s.background.mu, func() bool { return s.background.runs[keyOf(scene, m)] != nil })
+	return s.Kept(keyOf(scene, m)) != nil
 }
 
-// play runs and judges a plan, or waits for the run that has begun in the background. Each run counts only once.
+// play runs and judges a plan, or waits for the run that has begun in the background.
 func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	if err := s.workload.prepareOracle(ctx, len(scene.Plan.Keys)); err != nil {
 		return nil, err
 	}
-	key := keyOf(scene, m)
-	run := rig.Locked(&s.background.mu, func() *backgroundRun {
-		defer delete(s.background.runs, key)
-		return s.background.runs[key]
-	})
-	if run == nil {
-		return s.playNow(ctx, scene, m)
-	}
-	err := run.task.Wait(ctx)
+	o, err := s.Collect(ctx, keyOf(scene, m))
 	if errors.Is(err, rig.ErrNoLane) {
 		return s.playNow(ctx, scene, m)
 	}
 	if err != nil {
 		return nil, err
 	}
-	run.outcome.Scene = scene
-	run.outcome.MarkFaithful()
-	return run.outcome, nil
+	o.Scene = scene
+	if !s.workers.isOneProcess { // its state may be in variables of the package, which the start of another plan resets
+		o.MarkFaithful()
+	}
+	return o, nil
 }
 
 // playUnlessItWaits follows [playscenes.Scene.OnWait]. A crash of the server has to wait, too, while plans run in the background.
@@ -141,8 +126,8 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 		}
 		return s.play(ctx, scene, m)
 	}
-	waiting := &playscenes.Outcome{Scene: scene, IsWaiting: true}
-	wouldHitOthers := slices.ContainsFunc(scene.Plan.Steps, crashesServer) && len(s.RunningInBackground()) > 0
+	waiting := &playscenes.Outcome{Scene: scene, IsWaiting: true, IsDropped: scene.OnWait == playscenes.IsDropped}
+	wouldHitOthers := rig.CrashesServer(scene.Plan) && len(s.RunningInBackground()) > 0
 	if hasBegun || wouldHitOthers {
 		return waiting, nil
 	}
@@ -151,10 +136,10 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 		m.waitsUpTo = s.longestWaitInPlace(scene.OnWait)
 	}
 	o, err := s.play(ctx, scene, m)
-	if !errors.Is(err, errMustWait) {
+	if !errors.Is(err, rig.ErrMustWait) {
 		return o, err
 	}
-	if scene.OnWait == playscenes.WaitsInBackground && s.canWaitInBackground(ctx) {
+	if !waiting.IsDropped && s.canWaitInBackground(ctx) {
 		s.startInBackground(ctx, scene, faithfully())
 		if scene.Otherwise != nil { // it would have to wait, too
 			s.startInBackground(ctx, *scene.Otherwise, faithfully())
@@ -163,15 +148,27 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 	return waiting, nil
 }
 
+// BeginPause implements [playscenes.Pauser].
+func (s *suite) BeginPause(ctx context.Context, scene playscenes.Scene) {
+	if s.workload.prepareOracle(ctx, len(scene.Plan.Keys)) == nil && s.canWaitInBackground(ctx) { // its turn reports the error
+		s.startInBackground(ctx, scene, faithfully())
+	}
+}
+
 // StartConfirming implements [playscenes.Waiter].
 func (s *suite) StartConfirming(ctx context.Context, o *playscenes.Outcome) (fails func(context.Context) bool) {
 	m, isSlow := s.modeOfConfirmation(o)
-	if !isSlow || !s.canWaitInBackground(ctx) {
+	if !isSlow || s.workers.isOneProcess || !s.canWaitInBackground(ctx) {
 		return nil
 	}
-	s.background.told.Do(func() { s.sayLongRun(m) })
-	run := s.startInBackground(ctx, o.Scene, m)
-	return func(ctx context.Context) bool { return run.task.Wait(ctx) == nil && run.fails }
+	s.background.told.Do(func() {
+		if o.Log.Has(model.JobOverdue) && !o.IsProof() {
+			s.jobs.AnnounceWait(o)
+		} else {
+			s.sayLongRun(m)
+		}
+	})
+	return s.startInBackground(ctx, o.Scene, m).Fails
 }
 
 func (s *suite) modeOfConfirmation(o *playscenes.Outcome) (m mode, isSlow bool) {
@@ -179,6 +176,12 @@ func (s *suite) modeOfConfirmation(o *playscenes.Outcome) (m mode, isSlow bool) 
 		m = faithfully()
 		m.control = playscenes.HoldsStalled
 		return m, true
+	}
+	if o.Log.Has(model.JobOverdue) {
+		_, risk := checker.KnownRisk(o.Log)
+		_, keysOfQueue := risk.Split()
+		beginsAgain := keysOfQueue != nil // the kit measures a queue that may lose jobs in another way
+		return s.awaitingSweeper(), s.jobs.WouldAwaitSweeper() && !beginsAgain && !s.startsProcesses()
 	}
 	m, isNeeded := s.patientMode(o)
 	waitsInRealTime := m.patience > 0 && m.realTimeUpTo > 0
@@ -191,9 +194,11 @@ func (s *suite) startProbe(ctx context.Context, probe func(context.Context, mode
 	if !s.canWaitInBackground(ctx) {
 		return inPlace
 	}
-	task := s.InBackground(ctx, func(ctx context.Context, l *rig.Lane) error { return probe(ctx, faithfully().in(l)) })
+	task := s.inBackground(ctx, func(ctx context.Context, l *rig.Lane) (*playscenes.Outcome, error) {
+		return nil, probe(ctx, faithfully().in(l))
+	})
 	return func(ctx context.Context) error {
-		if err := task.Wait(ctx); !errors.Is(err, rig.ErrNoLane) {
+		if _, err := task.Wait(ctx); !errors.Is(err, rig.ErrNoLane) {
 			return err
 		}
 		return inPlace(ctx)

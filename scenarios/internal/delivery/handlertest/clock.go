@@ -75,7 +75,8 @@ func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 	}
 	s := x.suite
 	isLong := d > max(x.realTimeUpTo, shortWait)
-	if s.killsStalledWorkers() && isLong {
+	jobWouldNotice := x.jobs.WouldNoticeAgeing(d)
+	if s.killsStalledWorkers() && isLong && !jobWouldNotice {
 		x.jobs.TimeOutStalled(ctx, d)
 	}
 	left := x.runTimers(ctx, d)
@@ -85,13 +86,17 @@ func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
 	if wantsAgeing && !x.jobs.HasStalledJob() {
 		x.awaitRollbacks(ctx)
 	}
-	if !x.skippedTimers {
-		x.skippedTimers = x.jobs.HasStalledJob() && d > shortWait
+	pause := rig.Pause{Length: left, Release: thaw}
+	if !jobWouldNotice {
+		pause.Age = x.ageingFor(d)
+		pause.IsTooLong = d > max(x.realTimeUpTo, s.longestPause())
 	}
-	pause := rig.Pause{Length: left, Age: x.ageingFor(d), IsTooLong: d > max(x.realTimeUpTo, s.longestPause()), Release: thaw}
 	isRealWait := pause.Age == nil && !pause.IsTooLong
+	if !x.skippedTimers {
+		x.skippedTimers = x.jobs.HasStalledJob() && d > shortWait && !isRealWait
+	}
 	if isRealWait && 0 < x.waitsUpTo && x.waitsUpTo < left {
-		return errMustWait
+		return rig.ErrMustWait
 	}
 	requestsBefore := x.requestsSoFar()
 	if err := x.Pass(ctx, pause); err != nil {

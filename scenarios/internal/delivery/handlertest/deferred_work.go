@@ -88,8 +88,5 @@ func (deferredWork) prepareSearch(context.Context) error { return nil }
 
 // searchTraits calls each schedule slow, because it waits for its jobs.
 func (s deferredWork) searchTraits() searchTraits {
-	if s.jobs.AreWaitedFor() {
-		return searchTraits{lanes: fewLanes, isSlow: true}
-	}
-	return searchTraits{lanes: 1, isSlow: true}
+	return searchTraits{lanes: s.lanesOfJobs(), isSlow: true}
 }

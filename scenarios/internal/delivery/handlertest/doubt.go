@@ -16,13 +16,18 @@ import (
 // the kit believes, or because the machine is busy.
 func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	if stuck.Log.Has(model.JobOverdue) {
-		return s.jobs.AwaitSlowSweeper(stuck, func(patience time.Duration) (*playscenes.Outcome, error) {
-			m := faithfully()
-			m.patience = patience
-			return s.play(ctx, stuck.Scene, m)
-		})
+		m := s.awaitingSweeper()
+		replay := func() (*playscenes.Outcome, error) { return s.play(ctx, stuck.Scene, m) }
+		return s.jobs.AwaitSlowSweeper(stuck, s.isInBackground(stuck.Scene, m), replay)
 	}
 	return s.awaitRefusedMessage(ctx, stuck)
+}
+
+// awaitingSweeper returns the mode of the run that gives an overdue job more time.
+func (s *suite) awaitingSweeper() mode {
+	m := faithfully()
+	m.patience = s.jobs.SweeperTimeout()
+	return m
 }
 
 // mayBeFromAgeing reports whether real time might have ended what has kept a message waiting.
@@ -54,7 +59,14 @@ func (s *suite) patientMode(stuck *playscenes.Outcome) (m mode, isNeeded bool) {
 		m.realTimeUpTo = 0
 	}
 	mayNeedTime := mayBeFromAgeing(stuck) || s.leaseMayBeLonger(stuck) || intime.RefusesSlowly(stuck.Log)
-	return m, mayNeedTime && !s.cannotOutwaitLease(stuck)
+	return m, mayNeedTime && !s.cannotOutwaitLease(stuck) && !s.hasHadPatience(stuck)
+}
+
+// hasHadPatience reports whether the run has redelivered its message for several leases of real time, as a patient run would.
+func (s *suite) hasHadPatience(stuck *playscenes.Outcome) bool {
+	isInRealTime := stuck.Shortcuts == playscenes.NoShortcuts && !stuck.Missed && !stuck.Log.Has(model.PauseLeftOut)
+	waitsLongEnough := s.pastLease() > longestWait/2 && !stuck.Scene.Plan.IsUndisturbed()
+	return isInRealTime && waitsLongEnough && stuck.Log.Has(model.GivenUp) && stuck.Log.Has(model.TimePasses)
 }
 
 // sayLongRun tells the user why nothing seems to happen.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -51,12 +52,12 @@ func (s *suite) findLeakedHeartbeat(ctx context.Context) error {
 		return err
 	}
 	for _, p := range s.failuresWithClaim(triesPanic) {
-		afterFailure, err := s.sendsAfter(ctx, p)
+		silence, afterFailure, err := s.sendsAfter(ctx, p, s.times.lease*9/10)
 		if err != nil {
 			return err
 		}
 		if afterFailure {
-			always, err := s.sendsAfter(ctx, planOf(s.story("")))
+			_, always, err := s.sendsAfter(ctx, planOf(s.story("")), min(s.times.lease*9/10, 2*silence+time.Second))
 			s.times.leaksHeartbeat = !always
 			s.NotCheckedIf(always, leakedHeartbeat+"an idle worker sends requests, too")
 			return err
@@ -101,8 +102,8 @@ func (s *suite) failuresWithClaim(triesPanic bool) (plans []*plan.Plan) {
 
 const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because "
 
-// sendsAfter watches the first worker for one lease after a plan, unless a failure has left no claim.
-func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err error) {
+// sendsAfter watches the first worker after a plan until it sends a request, unless a failure has left no claim.
+func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan, limit time.Duration) (silence time.Duration, sends bool, err error) {
 	m := s.quickly().onNewWorkers().forPurpose(probing)
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
 		if !p.IsFaultless() && x.lastDelivery().did(model.Acknowledged) {
@@ -117,11 +118,12 @@ func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan) (sends bool, err e
 		before := worker.Requests()
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 			sends = worker.Requests() > before
-			return sends || w.Total > s.times.lease*9/10
+			silence = w.Total
+			return sends || silence > limit
 		})
 		return nil
 	})
-	return sends, err
+	return silence, sends, err
 }
 
 // mayStillRenew reports whether a live worker has a heartbeat that a failed effect may have left running. Ageing would end its claim,

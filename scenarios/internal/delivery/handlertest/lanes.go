@@ -18,7 +18,7 @@ import (
 // A lane is a namespace with its own data; see [rig.Lane]. Plans usually run in the first lane. Plans that need the data to
 // themselves and mostly wait are spread over several lanes.
 
-// fewLanes is for plans that also need a processor now and then.
+// fewLanes is for real processes, and for a server with little room.
 const fewLanes = rig.MostLanes / 2
 
 // lane is what the suite keeps for a namespace.
@@ -54,12 +54,16 @@ func (s *suite) setUpLane(ctx context.Context, l *rig.Lane) error {
 	return l.Data.Save(ctx)
 }
 
-// mayUseLanes reports whether nothing is known to connect two lanes.
-func (s *suite) mayUseLanes() bool {
+// hasSeparateLanes reports whether the code may keep the data and the connections of two lanes apart.
+func (s *suite) hasSeparateLanes() bool {
 	watchesProcess := slices.ContainsFunc(s.Hooks, func(h adapters.Hook) bool { return h.Role == adapters.Watches && h.Query == "" })
-	sharesProcess := watchesProcess || s.clean.sharesLock || s.workers.isOneProcess
-	isShared := sharesProcess || !s.First.Data.Restores()
+	isShared := watchesProcess || s.workers.shareConnections || !s.First.Data.Restores()
 	return !isShared && s.Allowed().Has(playscenes.ParallelNamespaces) && s.Config.Compared == nil
+}
+
+// mayUseLanes reports whether nothing is known to connect two lanes, not even a lock.
+func (s *suite) mayUseLanes() bool {
+	return s.hasSeparateLanes() && !s.clean.sharesLock && !s.workers.isOneProcess
 }
 
 // openLanes returns how many lanes the plans can take. A server may have room for half of the wanted ones.
@@ -75,17 +79,30 @@ func (s *suite) openLanes(ctx context.Context, wanted int) (int, error) {
 	return 1, s.CloseOtherLanes()
 }
 
+// lanesOfJobs returns in how many lanes the plans of jobs run. Each waits for polls, but real processes need a processor to start.
+func (s *suite) lanesOfJobs() int {
+	switch {
+	case !s.workers.doJobs:
+		return 1
+	case !s.startsProcesses():
+		return rig.MostLanes
+	case s.jobs.AreWaitedFor():
+		return fewLanes
+	}
+	return 1
+}
+
 // playInLanes is [suite.Play] for plans that wait for jobs. It returns nil if they have to take turns.
 func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
-	if slices.ContainsFunc(scenes, needsFirstLane) {
-		return nil, nil
-	}
-	isOneRandomPlan := len(scenes) == 1 && scenes[0].Random
+	isOneRandomPlan := len(scenes) == 1 && scenes[0].Random && !needsFirstLane(scenes[0])
 	if isOneRandomPlan && s.workers.spreadsRandom && s.Allowed().Has(playscenes.ParallelNamespaces) {
 		return s.playSideBySide(ctx, scenes, 1)
 	}
-	waits := s.jobs.AreWaitedFor() || (s.jobs.KnowsClaim() && slices.ContainsFunc(scenes, breaksJob))
-	if !waits || len(scenes) < 2*fewLanes || scenes[0].Random {
+	wanted := s.lanesOfJobs()
+	if s.jobs.KnowsClaim() && slices.ContainsFunc(scenes, breaksJob) {
+		wanted = max(wanted, fewLanes)
+	}
+	if wanted == 1 || len(scenes) < 2*fewLanes || scenes[0].Random {
 		return nil, nil
 	}
 	for _, scene := range scenes {
@@ -93,7 +110,7 @@ func (s *suite) playInLanes(ctx context.Context, scenes []playscenes.Scene) ([]p
 			return nil, err
 		}
 	}
-	lanes, err := s.openLanes(ctx, fewLanes)
+	lanes, err := s.openLanes(ctx, wanted)
 	if lanes == 1 || err != nil {
 		return nil, err
 	}
@@ -111,7 +128,7 @@ func breaksJob(scene playscenes.Scene) bool {
 
 // SpreadRandom implements [playscenes.Spreader]. The oracle learns first, because it needs all lanes for that.
 func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
-	if !s.jobs.AreWaitedFor() {
+	if s.lanesOfJobs() == 1 {
 		return 1, nil
 	}
 	for messages := 1; messages <= mostDrawnMessages; messages++ {
@@ -119,16 +136,16 @@ func (s *suite) SpreadRandom(ctx context.Context) (int, error) {
 			return 1, err
 		}
 	}
-	lanes, err := s.openLanes(ctx, fewLanes)
+	lanes, err := s.openLanes(ctx, s.lanesOfJobs())
 	s.workers.spreadsRandom = lanes > 1
 	return lanes, err
 }
 
 func (s *suite) playSideBySide(ctx context.Context, scenes []playscenes.Scene, lanes int) ([]playscenes.Outcome, error) {
 	return playscenes.SideBySide(ctx, scenes, lanes, func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-		m := s.modeOf(scene).with(playscenes.ParallelNamespaces)
+		m := s.modeOf(scene).withIf(playscenes.ParallelNamespaces, !needsFirstLane(scene))
 		m = m.withIf(playscenes.ReusedBackends, scene.Random || !s.MayNoticeReuse())
-		return s.play(ctx, scene, m)
+		return s.playUnlessItWaits(ctx, scene, m)
 	}, (*playscenes.Outcome).Violated)
 }
 
@@ -160,9 +177,7 @@ func (s *suite) enter(ctx context.Context, p *plan.Plan, m mode) (l *rig.Lane, r
 		return m.lane, s.countPlan(m.lane, m), func() {}, nil
 	}
 	if slices.ContainsFunc(p.Steps, crashesServer) {
-		for _, task := range s.RunningInBackground() {
-			_ = task.Wait(ctx) // the plan that needs its outcome reports the error
-		}
+		s.AwaitBackground(ctx)
 	}
 	if m.may(playscenes.ParallelNamespaces) {
 		l, leave, err = s.Enter(ctx, rig.Need{Slots: consumersAtOnce / rig.MostLanes, OwnLane: true})

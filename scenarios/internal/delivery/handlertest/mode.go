@@ -16,7 +16,7 @@ type mode struct {
 	jobPurpose jobs.Purpose
 
 	realTimeUpTo time.Duration // a shorter pause passes in real time, even if the data could be aged
-	waitsUpTo    time.Duration // a longer pause in real time ends the run with [errMustWait]; 0: none does
+	waitsUpTo    time.Duration // a longer pause in real time ends the run with [rig.ErrMustWait]; 0: none does
 	patience     time.Duration // for a refused message or an overdue job, beyond the usual few leases
 	extraWait    time.Duration // see instance.Group.ExtraWait
 

@@ -32,6 +32,7 @@ func (s *suite) findSharedConnections(ctx context.Context) error {
 	if borrowers.second && !borrowers.first {
 		return s.Errorf("%w", errKeepsFirstPool)
 	}
+	s.workers.shareConnections = borrowers.first
 	s.workers.isOneProcess = borrowers.first || s.Config.OneInstance
 	if s.workers.isOneProcess && !s.Config.OneInstance {
 		s.Undecided(note.SharedConnections, "the workers share their connections, so the kit tested your code as one process, in which a lock in memory can hide a race. "+

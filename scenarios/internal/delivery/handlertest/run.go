@@ -75,10 +75,9 @@ func (sub subject) entryOf(s *suite) rig.Entry {
 func (sub subject) newSuite() *suite {
 	h, c := *sub.h, sub.c
 	s := &suite{
-		Rig:        rig.New(&h, c, plan.Handler),
-		found:      sub.found,
-		workers:    consumerPool{inLane: map[*rig.Lane]*lane{}},
-		background: backgroundRuns{runs: map[runKey]*backgroundRun{}},
+		Rig:     rig.New(&h, c, plan.Handler),
+		found:   sub.found,
+		workers: consumerPool{inLane: map[*rig.Lane]*lane{}},
 		times: calibration{
 			claim:           claimPlace{1, "point=before-effect"},
 			lease:           c.Lease,

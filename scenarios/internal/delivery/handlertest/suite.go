@@ -77,6 +77,7 @@ type consumerPool struct {
 	// negligibleStart is the time up to which the start of a process is too quick to be worth avoiding.
 	negligibleStart time.Duration
 
+	shareConnections  bool
 	isOneProcess      bool // the workers share their connections, or the test says that there is one
 	canKeepJobWorkers bool // see [suite.tryKeepingWorkers]
 	spreadsRandom     bool // see [suite.SpreadRandom]

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -21,8 +22,41 @@ type crashedJob struct {
 	stop   int
 	aged   time.Duration // the data, until the job was done
 	isDone bool
+	delay  time.Duration // see [Tracker.delayAfterCrash]
 	// isAccepted says that the job stayed undone, and that a risk of the test excuses that.
 	isAccepted bool
+}
+
+// lease is zero if the job was done at once.
+func (job crashedJob) lease() time.Duration {
+	if job.aged == 0 && job.delay > instance.DefaultPatience {
+		return max(shortLease, job.delay.Truncate(time.Second)+time.Second)
+	}
+	return job.aged
+}
+
+// delayAfterCrash is by how much the work after a crash has taken longer than the polls and a clean job explain.
+func (t *Tracker) delayAfterCrash() time.Duration {
+	var crashedAt, workedAt time.Duration
+	for _, e := range t.run.Recorded("", 0).Events {
+		switch e.What {
+		case model.WorkerCrashed:
+			crashedAt = e.At
+		case model.Statement:
+			workedAt = e.At
+		}
+	}
+	if crashedAt == 0 {
+		return 0
+	}
+	p := t.profile
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	usual := 2 * p.pollIntervals()[p.claim]
+	for _, s := range p.stops[:p.stopsPerJob] {
+		usual += s.after
+	}
+	return workedAt - crashedAt - usual
 }
 
 // afterClaim is the first stop at which a job can hold anything.
@@ -61,25 +95,30 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 		p.rig.LeaveUntried(model.ExpiredLease, "the kit could not measure the lease of a job")
 		p.rig.QualifyEachCause(noTakeover)
 	}
-	if !job.isDone || job.aged == 0 {
+	if !job.isDone || job.lease() == 0 {
 		return nil
 	}
-	p.lease = job.aged
+	p.lease = job.lease()
 	p.firstWithLease = job.stop
-	p.rig.Observe("lease of a job: at most " + observe.Short(job.aged))
+	p.rig.Observe("lease of a job: at most " + observe.Short(p.lease))
+	p.askForShorterLease()
 	return p.learnTakeover(ctx, job.stop)
 }
 
-// findLease crashes a job at one stop after another, until it is not done at once.
-func (p *Profile) findLease(ctx context.Context, from, direction int) (job crashedJob, err error) {
-	job.isDone = true
+// findLease crashes a job at one stop after another, until it is not done without ageing. If each is, the result is the first one
+// that has waited for a lease in real time.
+func (p *Profile) findLease(ctx context.Context, from, direction int) (crashedJob, error) {
+	delayed := crashedJob{isDone: true}
 	for stop := from; afterClaim <= stop && stop <= p.stopsPerJob; stop += direction {
-		job, err = p.crashJob(ctx, stop, 0)
+		job, err := p.crashJob(ctx, stop, 0)
 		if err != nil || !job.isDone || job.aged > 0 {
-			break
+			return job, err
+		}
+		if delayed.lease() == 0 {
+			delayed = job
 		}
 	}
-	return job, err
+	return delayed, nil
 }
 
 func (p *Profile) crashJob(ctx context.Context, stop int, patience time.Duration) (crashedJob, error) {
@@ -96,7 +135,7 @@ func (p *Profile) AskForLease(ctx context.Context) []rig.TimeQuestion {
 		switch {
 		case !job.isDone:
 			wrong = "the lease of a job ends late"
-		case job.aged == 0 && p.lease > shortLease: // a short one may end in real time
+		case job.lease() == 0 && p.lease > shortLease: // a short one may end in real time
 			wrong = "the lease of a job ends early"
 		}
 		return wrong, err
@@ -109,6 +148,7 @@ func (p *Profile) crashJobIn(ctx context.Context, stop int, m Mode) (crashedJob,
 	err := p.test.Probe(ctx, crash, m, func(ctx context.Context, t *Tracker) (err error) {
 		job.isDone, err = t.execution.Compare(ctx)
 		job.aged = t.run.Aged()
+		job.delay = t.delayAfterCrash()
 		job.isAccepted = !job.isDone && t.run.NeedsRisk()
 		return err
 	})
@@ -132,7 +172,7 @@ func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (cras
 
 	p.lease = afterStart.aged
 	p.sayWaiting("the job of a crashed worker stayed undone until another worker started.")
-	byTimer, err := p.crashJob(ctx, afterStart.stop, p.sweeperTimeout())
+	byTimer, err := p.crashJob(ctx, afterStart.stop, p.SweeperTimeout())
 	switch {
 	case byTimer.isDone:
 		p.rig.Observe("a slow sweeper took up the job of a crashed worker; " +
@@ -140,7 +180,7 @@ func (p *Profile) findSweepAtStart(ctx context.Context, undone crashedJob) (cras
 	case err == nil && p.rig.Config.Loop.Recovery == 0: // there is a sweeper, and the test does not say how often it runs
 		p.rig.Undecided(note.SlowSweeper, fmt.Sprintf("the job of a crashed worker stayed undone for %s, until another worker started. "+
 			"It is lost if you only sweep at the start; "+
-			"say with RecoversWithin how often you sweep, or give the sweeper to the database with Cleanup", observe.Short(p.sweeperTimeout())))
+			"say with RecoversWithin how often you sweep, or give the sweeper to the database with Cleanup", observe.Short(p.SweeperTimeout())))
 	default:
 		p.lease = 0
 		return undone, err

@@ -110,6 +110,7 @@ func (p *Profile) sweep(way path) playscenes.Sweep {
 			}
 			scene := playscenes.ForHandler(title, steps).Showing(playscenes.Any(instance.Traces(f.Name)...)).Needing(at.Need)
 			scene.Situation = append(scene.Situation, shows...)
+			scene.HasRealPause = f.Name == plan.Stall && at.InTransaction && p.awaitsLease()
 			return scene
 		},
 	}
@@ -163,6 +164,14 @@ func (p *Profile) whyUnreachable(way path, f rows.Fault, at stop) string {
 
 // workStop is the number of the stop at which a clean job makes its first effect, or 0.
 func (p *Profile) workStop() int { return 1 + slices.IndexFunc(p.stops[:p.stopsPerJob], p.isWork) }
+
+// StallAtWork returns a plan in which a job stands still at its first effect. It is nil if the kit knows none.
+func (p *Profile) StallAtWork() *plan.Plan {
+	if p.workStop() == 0 {
+		return nil
+	}
+	return planOf(p.test.Story(faultAt(plan.Stall, p.workStop())))
+}
 
 // isWork reports whether a stop is an effect, or a write to watched data that the server can fail.
 func (p *Profile) isWork(s stop) bool {

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -118,23 +117,6 @@ func (t *Tracker) awaitOwners(ctx context.Context, owes func(w *Worker, kind str
 		}
 		return true
 	})
-}
-
-// ErrLocked says that the data could not be aged under a stalled job.
-var ErrLocked = errors.New("a stalled job has locked the data")
-
-// AgeUnderStalledJob tries to age the data although a stalled job has a transaction open. That works unless the job has locked a row
-// with a time, and then no other worker could take that row either.
-func (t *Tracker) AgeUnderStalledJob(ctx context.Context, by time.Duration) error {
-	if len(t.profile.rig.MoreUpstreams) > 0 { // a failure on one server would leave the other one aged
-		return ErrLocked
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*t.run.Group.Patience)
-	defer cancel()
-	if t.run.Lane.Data.Age(ctx, by) != nil {
-		return ErrLocked
-	}
-	return nil
 }
 
 // BeginClockStep is for a pause that the plan asks for.

@@ -18,6 +18,7 @@ import (
 // Each of these steps outlasts some usual leases and back-offs.
 const (
 	shortLease   = 2 * time.Second
+	commonLease  = 36 * time.Second
 	firstBackOff = 70 * time.Second
 	usualLease   = 6 * time.Minute
 	longLease    = 66 * time.Minute
@@ -148,7 +149,8 @@ func (w *wait) ageingSteps() []time.Duration {
 	case w.measuresLease() && w.isPatient():
 		return []time.Duration{p.lease}
 	case w.measuresLease():
-		return slices.Insert(later, 0, shortLease)
+		// A job may have to outlast its lease in real time, so the first steps are small. They add up to longestAwaitedLease.
+		return slices.Replace(later, 0, 1, shortLease, commonLease-shortLease, commonLease)
 	}
 	return slices.Insert(later, 0, max(p.lease, firstBackOff))
 }
@@ -172,7 +174,7 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	waitsLong := w.isPatient() || w.mode.WaitsLong || areJobsSlow
 	awaitsSweeper := w.isLate() && waitsLong
 	if awaitsSweeper {
-		limit = p.sweeperTimeout()
+		limit = p.SweeperTimeout()
 	}
 	switch {
 	case w.progress == Done:
@@ -190,7 +192,9 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	w.pollWhileRetrying(ctx, limit, awaitsSweeper)
 	w.noteWait(time.Since(pollsBegan), limit)
 	if w.run.Plan.IsUndisturbed() && w.progress == Done && !w.mode.IsBesideOthers {
+		p.mu.Lock()
 		p.Takes = max(p.Takes, time.Since(w.began))
+		p.mu.Unlock()
 	}
 	w.lookAfter(w.Rest(ctx))
 	return limit

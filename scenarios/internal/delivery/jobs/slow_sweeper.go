@@ -10,8 +10,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
-// sweeperTimeout outlasts a sweeper that runs once a minute, unless the test sets another time.
-func (p *Profile) sweeperTimeout() time.Duration {
+// SweeperTimeout outlasts a sweeper that runs once a minute, unless the test sets another time.
+func (p *Profile) SweeperTimeout() time.Duration {
 	const overAMinute = 65 * time.Second
 	if recovery := p.rig.Config.Loop.Recovery; recovery > 0 {
 		return max(recovery, p.deferredWork())
@@ -28,7 +28,7 @@ func (w *wait) noteWait(lasted, limit time.Duration) {
 		return
 	}
 	p := w.profile
-	w.jobWait = playscenes.JobWait{Lasted: lasted, WasCutShort: w.isLate() && limit < p.sweeperTimeout()}
+	w.jobWait = playscenes.JobWait{Lasted: lasted, WasCutShort: w.isLate() && limit < p.SweeperTimeout()}
 	if w.mode.WaitsLong && w.progress == Done && lasted > p.deferredWork() {
 		p.retryLate.Store(true)
 		p.observeLongerWait()
@@ -40,23 +40,30 @@ func (p *Profile) observeLongerWait() {
 }
 
 func (p *Profile) announceLongWait() {
-	p.rig.SayWaiting(p.sweeperTimeout(), "a sweeper takes up the job")
+	p.rig.SayWaiting(p.SweeperTimeout(), "a sweeper takes up the job")
 }
 
 // repeatableWait is what a red test spends on one further row of its table.
 const repeatableWait = 10 * time.Second
 
+// WouldAwaitSweeper reports whether [Profile.AwaitSlowSweeper] would take a long wait.
+func (p *Profile) WouldAwaitSweeper() bool {
+	return p.SweeperTimeout() > repeatableWait && !p.areSlow.Load() && !p.areUnaged.Load()
+}
+
 // AwaitSlowSweeper gives an overdue job as long as a slow sweeper takes, and returns the outcome that counts. replay runs the plan
-// again with that patience.
-func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(patience time.Duration) (*playscenes.Outcome, error)) (*playscenes.Outcome, error) {
-	if p.waitedInVain.Load() && p.sweeperTimeout() > repeatableWait {
+// again with that patience. hasBegun says that this run is under way.
+func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, hasBegun bool, replay func() (*playscenes.Outcome, error)) (*playscenes.Outcome, error) {
+	if p.waitedInVain.Load() && p.SweeperTimeout() > repeatableWait && !hasBegun {
 		return overdue.LeaveUnconfirmed("The kit had waited in vain for a sweeper, and did not wait again."), nil
 	}
 	patient := overdue
 	if !p.areSlow.Load() && !p.areUnaged.Load() { // otherwise an earlier plan has shown what patience brings
-		p.announceWait(overdue)
+		if !hasBegun {
+			p.AnnounceWait(overdue)
+		}
 		var err error
-		patient, err = replay(p.sweeperTimeout())
+		patient, err = replay()
 		if err != nil {
 			return overdue, err
 		}
@@ -79,7 +86,8 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, replay func(pati
 	return patient.AddFact(model.LeaseUnknown, whyLeaseMayLast), nil
 }
 
-func (p *Profile) announceWait(overdue *playscenes.Outcome) {
+// AnnounceWait tells the user why nothing seems to happen.
+func (p *Profile) AnnounceWait(overdue *playscenes.Outcome) {
 	r := p.rig
 	seen := overdue.Report.Reasons[0]
 	p.sayWaiting(fmt.Sprintf("%s, unless a sweeper does the job. %s", seen.Wrong, seen.Sentence))

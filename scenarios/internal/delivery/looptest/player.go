@@ -15,12 +15,8 @@ import (
 
 // Play implements [playscenes.Player].
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
-	ctx = s.AmongOthers(ctx, scenes)
-	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAmongOthers(ctx, s, scene)
-	}
 	endsBatch := func(o *playscenes.Outcome) bool { return o.IsProof() || o.HasWaited() }
-	outcomes, err := playscenes.SideBySide(ctx, scenes, parallelPlans(s.Harness, s.Config), play, endsBatch)
+	outcomes, err := s.PlayAmongOthers(ctx, s, scenes, endsBatch)
 	for i := range outcomes {
 		outcomes[i].Shortcuts |= playscenes.Parallel
 	}
@@ -31,7 +27,7 @@ func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscen
 // whose total is watched, or whose loop is serial has its lane to itself.
 func (s *suite) needOf(p *plan.Plan) rig.Need {
 	n := rig.Need{Slots: 1, OwnLane: s.watchesTotal() || s.hasLongLease() || s.isSerial, WaitsForLane: true}
-	n.ClosesOthers = slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Fault.OfServer() })
+	n.ClosesOthers = rig.CrashesServer(p)
 	allSlots := parallelPlans(s.Harness, s.Config)
 	agesSharedLane := !n.OwnLane && slices.ContainsFunc(p.Steps, isClock)
 	switch {
@@ -66,6 +62,11 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 	}
 	defer leave()
 	return s.play(ctx, scene, mode{lane: l, firstOffset: s.takeOffsets(scene.Plan), allowed: allowed})
+}
+
+// PlayIn implements [rig.LanePlayer].
+func (s *suite) PlayIn(ctx context.Context, scene playscenes.Scene, l *rig.Lane) (*playscenes.Outcome, error) {
+	return s.play(ctx, scene, mode{lane: l, firstOffset: s.takeOffsets(scene.Plan)})
 }
 
 // PlayPatiently implements [playscenes.Player]. A plan has already waited for long before it calls a message stuck, but not for a long lease.

@@ -29,6 +29,7 @@ func (x *execution) letRecover(ctx context.Context) error {
 		if mayRebalance && !x.awaitRecovery(ctx, limit, x.allConsume) {
 			limit = min(limit, receiveTimeout)
 		}
+		rig.Midway(ctx)
 		x.probe(ctx)
 		if !x.awaitRecovery(ctx, limit, x.isDone) {
 			x.noteStall()

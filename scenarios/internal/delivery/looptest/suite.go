@@ -89,6 +89,7 @@ func newSuite(h *adapters.Harness, c *config.Config) *suite {
 	s.earlyRequests = map[earlyRequest]bool{}
 	s.repeats = maxCountedRepeats
 	s.PlansAtOnce = parallelPlans(h, c)
+	s.PlansHavePools = true
 	s.brokerStops.byTitle = map[string]brokerStop{}
 	if s.Watches() {
 		s.watch = &watch{}

@@ -139,8 +139,10 @@ func resultOf(o *Outcome) result {
 }
 
 func (c *confirmation) playPatiently(ctx context.Context) (_ result, err error) {
-	if c.series.goesPastSuspicion && c.series.startConfirming(ctx, c.replay) != nil {
-		return notRun, suspectedTimeout{c.replay}
+	if c.series.goesPastSuspicion {
+		if fails := c.series.startConfirming(ctx, c.replay); fails != nil {
+			return notRun, suspectedTimeout{c.replay, fails}
+		}
 	}
 	c.replay, err = c.series.withPatience(ctx, c.replay)
 	if err != nil {

@@ -130,14 +130,17 @@ func controlParallel(e evidence) step {
 	case e.has(sideBySide, failed):
 		s.ending = otherPlanCounts
 	default:
-		return withdraw(note.Unconfirmed, onlyBesideOthers)
+		return withdraw(note.Unconfirmed, OnlyBesideOthers)
 	}
 	if e.isProved {
-		s.doubt = onlyBesideOthers
+		s.doubt = OnlyBesideOthers
 		s.kind = note.Unconfirmed
 	}
 	return s
 }
+
+// OnlyBesideOthers follows the sentence that tells a violation.
+const OnlyBesideOthers = "That happened beside other plans, and not again. Do all messages share a lock, or does the code depend on chance?"
 
 // These texts follow the sentence that tells the violation.
 const (
@@ -154,8 +157,7 @@ const (
 		"Does the code depend on chance, or on something that it keeps from earlier messages?"
 	onlyWithUsedWorkers = "But that did not happen again with new workers and new data. " +
 		"Does the handler depend on chance, or on something that it keeps from earlier messages? If so, fix that in the test"
-	onlyBesideOthers = "That happened beside other plans, and not again. Do all messages share a lock, or does the code depend on chance?"
-	timedOutOnce     = "But that rests on a wait, and did not happen again. " +
+	timedOutOnce = "But that rests on a wait, and did not happen again. " +
 		"Does the code depend on chance, or need more time now and then? The options RecoversWithin and HandlerLease give it more"
 )
 

@@ -42,6 +42,13 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 
 // fillTable plays all that is left, and returns a sentence that says how that has ended.
 func (s *Series) fillTable(ctx context.Context) (ending string) {
+	ending = s.playRest(ctx)
+	s.confirmPostponed(ctx)
+	return ending
+}
+
+// playRest is [Series.fillTable] without the confirmations that need a wait.
+func (s *Series) playRest(ctx context.Context) (ending string) {
 	s.isGoingOn = true
 	s.postponesWaits = true
 	s.early = nil
@@ -56,7 +63,6 @@ func (s *Series) fillTable(ctx context.Context) (ending string) {
 	} else if failure != nil && failure.Violated() {
 		s.addFurther(ctx, failure)
 	}
-	s.confirmPostponed(ctx)
 	if s.skippedScene != "" {
 		ending += " The run has not tried what happens after " + s.skippedScene + ", because that is slow. It will after the fixes."
 	}
@@ -186,5 +192,6 @@ func (s *Series) withoutSlowScenes(batch []Scene) []Scene {
 
 // hasResult reports whether a run that goes on can skip a scene.
 func (s *Series) hasResult(scene Scene) bool {
-	return s.isGoingOn && (slices.Contains(s.report.HandWritten, scene.Title) || s.tally.hidden[scene.Title] != "")
+	hasPassed := slices.Contains(s.report.HandWritten, scene.Title) || slices.Contains(s.excused, scene.Title)
+	return s.isGoingOn && (hasPassed || s.tally.hidden[scene.Title] != "")
 }

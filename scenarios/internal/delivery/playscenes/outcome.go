@@ -20,6 +20,8 @@ type Outcome struct {
 	Report checker.Report
 	// IsWaiting says that the plan has come to a long wait, and has no log yet; see [OnWait].
 	IsWaiting bool
+	// IsDropped says that such a plan does not go on.
+	IsDropped bool
 	// Doubtful says that the plan may have passed only because the machine was slow.
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.

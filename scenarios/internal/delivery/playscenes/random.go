@@ -96,6 +96,11 @@ func (s *Series) drawsMore(d *drawing, running int) bool {
 	if d.number < asked {
 		return true
 	}
+	for _, scene := range s.waiting {
+		if scene.isDrawn {
+			running++
+		}
+	}
 	return s.Config.Shard.IsFirst() && s.plansLacking() > running
 }
 
@@ -129,6 +134,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 			return
 		}
 		scene := s.Draw(s.Config.Shard.PlanNumber(d.number))
+		scene.isDrawn = true
 		d.number++
 		running++
 		s.lastDrawn = append(s.lastDrawn[max(0, len(s.lastDrawn)-2*atOnce):], scene)
@@ -146,13 +152,7 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		group := <-ended
 		running--
 		err = errors.Join(err, group.err)
-		for _, o := range group.outcomes {
-			if o.IsWaiting {
-				s.droppedPlans++
-			} else {
-				pending = append(pending, o)
-			}
-		}
+		pending = append(pending, s.setWaitingAside(group.outcomes)...)
 		if err != nil || slices.ContainsFunc(pending, func(o Outcome) bool { return o.Violated() || o.isLeftOut() }) {
 			continue
 		}
@@ -169,6 +169,13 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 		pending = slices.DeleteFunc(pending, func(o Outcome) bool { return !o.IsProof() })
 	} else if err != nil {
 		return nil, err
+	}
+	if at := slices.IndexFunc(pending, func(o Outcome) bool { return o.HasWaited() }); at >= 0 && !s.isGoingOn {
+		// Such a plan cannot shrink, and a scene that has waited beside it may show the same bug.
+		if failed, err := s.playWaiting(ctx); failed != nil || err != nil {
+			s.furtherViolations = append(s.furtherViolations, &pending[at])
+			return failed, err
+		}
 	}
 	return s.firstConfirmed(ctx, pending)
 }

@@ -39,6 +39,10 @@ type Scene struct {
 
 	NeedsOneFault bool // its faults wait at several messages, and one is enough
 
+	HasRealPause bool // see [Pauser]
+
+	isDrawn bool // by [Player.Draw]
+
 	IsSlow bool // a run that has failed already leaves it out
 
 	FillsTable bool // the test has a finding already, so a violation does not end the scene's batch

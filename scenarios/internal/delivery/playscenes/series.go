@@ -111,6 +111,7 @@ type Series struct {
 	postponesWaits bool       // see [Series.confirmPostponed]
 	afterScenes    func()     // starts the budget of such a run; nil: the run has no finding yet
 	hasSearched    bool       // so a run that goes on has only random plans left
+	hasDrawn       bool       // so it has none of those left either
 	findingsMu     sync.Mutex // plans side by side read the next two, and add to them
 	findings       []finding
 	explained      []finding // see [Series.explain]
@@ -122,7 +123,7 @@ func (s *Series) Run(ctx context.Context, found func(checker.Report)) (checker.R
 	r, err := s.runToFirstFinding(ctx, found)
 	s.goesPastSuspicion = false
 	if suspicion, isSuspected := errors.AsType[suspectedTimeout](err); isSuspected {
-		if r, isRed := s.runPastSuspicion(ctx, suspicion.Outcome, found); isRed {
+		if r, isRed := s.runPastSuspicion(ctx, suspicion, found); isRed {
 			return r, nil
 		}
 		r, err = s.runToFirstFinding(ctx, found)
@@ -174,7 +175,12 @@ func (s *Series) findFailure(ctx context.Context) (*Outcome, error) {
 		}
 		s.hasSearched = true
 	}
-	return s.playRandom(ctx)
+	if s.hasDrawn {
+		return nil, nil
+	}
+	failure, err = s.playRandom(ctx)
+	s.hasDrawn = failure == nil && ctx.Err() == nil
+	return failure, err
 }
 
 func (s *Series) playAllScenes(ctx context.Context) (*Outcome, error) {
@@ -185,6 +191,7 @@ func (s *Series) playAllScenes(ctx context.Context) (*Outcome, error) {
 	if _, waitsInBackground := s.Player.(Waiter); s.isGoingOn && !waitsInBackground { // each batch would take its longest wait
 		batches = [][]Scene{slices.Concat(batches...)}
 	}
+	s.beginPauses(ctx, slices.Concat(batches...))
 	failure, err := s.playScenes(ctx, batches, WaitsInBackground)
 	if failure == nil && err == nil {
 		failure, err = s.playLateScenes(ctx)

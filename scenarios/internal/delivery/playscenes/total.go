@@ -37,6 +37,7 @@ func (s *Series) beginAgain() {
 	s.droppedPlans = 0
 	s.passedEarly = nil
 	s.hasSearched = false
+	s.hasDrawn = false
 	s.searchTime, s.doubtful = 0, 0
 	s.report.Observed = observed
 	s.report.Doubts = slices.Clone(s.flaky.Doubts)

@@ -19,7 +19,7 @@ type OnWait int
 const (
 	WaitsInPlace      OnWait = iota
 	WaitsInBackground        // the series plays the scene again later, with WaitsInPlace
-	IsDropped                // the series draws another plan
+	IsDropped                // the series draws another plan, and plays this one later unless it has [Outcome.IsDropped]
 )
 
 // Waiter is a [Player] that can wait in the background.
@@ -27,6 +27,20 @@ type Waiter interface {
 	// StartConfirming begins the long run that will decide about a violation: the patient one for a timeout, and otherwise the
 	// control [HoldsStalled]. The result is nil if no run has begun. Otherwise it waits for that run, and any goroutine may call it.
 	StartConfirming(context.Context, *Outcome) (fails func(context.Context) bool)
+}
+
+// Pauser is a [Player] whose scenes may have [Scene.HasRealPause].
+type Pauser interface {
+	// BeginPause starts such a scene in the background, before its turn.
+	BeginPause(context.Context, Scene)
+}
+
+func (s *Series) beginPauses(ctx context.Context, scenes []Scene) {
+	for _, scene := range scenes {
+		if pauser, canWait := s.Player.(Pauser); canWait && scene.HasRealPause && !s.runsOneAtATime() {
+			pauser.BeginPause(ctx, scene)
+		}
+	}
 }
 
 func (s *Series) startConfirming(ctx context.Context, o *Outcome) (fails func(context.Context) bool) {
@@ -57,35 +71,68 @@ func (s *Series) setWaitingAside(outcomes []Outcome) (ended []Outcome) {
 		isSame := func(known Scene) bool {
 			return known.Title == o.Scene.Title && known.Plan.Print() == o.Scene.Plan.Print()
 		}
-		if !o.IsWaiting {
+		switch {
+		case !o.IsWaiting:
 			ended = append(ended, o)
-		} else if !slices.ContainsFunc(s.waiting, isSame) {
+		case o.IsDropped:
+			s.droppedPlans++
+		case !slices.ContainsFunc(s.waiting, isSame):
 			s.waiting = append(s.waiting, o.Scene)
 		}
 	}
 	return ended
 }
 
-// playWaiting judges the scenes that have waited in the background.
+// playWaiting judges the plans that have waited in the background. The scenes come first, because they tell a bug better.
 func (s *Series) playWaiting(ctx context.Context) (*Outcome, error) {
-	waiting := s.waiting
+	var scenes, random []Scene
+	for _, scene := range s.waiting {
+		if scene.isDrawn {
+			random = append(random, scene)
+		} else {
+			scenes = append(scenes, scene)
+		}
+	}
 	s.waiting = nil
-	if len(waiting) == 0 {
+	if failed, err := s.awaitScenes(ctx, scenes); failed != nil || err != nil {
+		return failed, err
+	}
+	if s.isGoingOn || len(random) == 0 { // a red test gives its random plans no more than a budget
 		return nil, nil
 	}
-	return s.playScenes(ctx, [][]Scene{waiting}, WaitsInPlace)
+
+	// The player may have put these off until the scenes had passed.
+	if failed, err := s.playScenes(ctx, [][]Scene{random}, WaitsInBackground); failed != nil || err != nil {
+		return failed, err
+	}
+	random, s.waiting = s.waiting, nil
+	return s.awaitScenes(ctx, random)
+}
+
+func (s *Series) awaitScenes(ctx context.Context, scenes []Scene) (*Outcome, error) {
+	if len(scenes) == 0 {
+		return nil, nil
+	}
+	return s.playScenes(ctx, [][]Scene{scenes}, WaitsInPlace)
 }
 
 // suspectedTimeout ends the search for a first finding, because a violation is being confirmed in the background.
-type suspectedTimeout struct{ *Outcome }
+type suspectedTimeout struct {
+	*Outcome
+	fails func(context.Context) bool // see [Waiter]
+}
 
 func (suspectedTimeout) Error() string { return "playscenes: a timeout is being confirmed" }
 
 // runPastSuspicion fills the table while the kit waits for a message that seems stuck. If no violation is confirmed in the end, the
 // test has to begin again.
-func (s *Series) runPastSuspicion(ctx context.Context, stuck *Outcome, found func(checker.Report)) (r checker.Report, isRed bool) {
-	s.postpone(stuck)
-	ending := s.fillTable(ctx)
+func (s *Series) runPastSuspicion(ctx context.Context, stuck suspectedTimeout, found func(checker.Report)) (r checker.Report, isRed bool) {
+	s.postpone(stuck.Outcome)
+	ending := s.playRest(ctx)
+	if stuck.Log.Has(model.JobOverdue) && !stuck.fails(ctx) { // the queue is slow, so no plan so far has waited long enough
+		s.removeFindings(func(f finding) bool { return f.postponed != nil && !f.postponed.IsProof() })
+	}
+	s.confirmPostponed(ctx)
 	if len(s.confirmedFindings()) > 0 {
 		r = s.reportOfFindings(ending)
 		found(r)

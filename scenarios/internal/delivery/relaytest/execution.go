@@ -47,6 +47,12 @@ func (s *suite) PlayAlone(ctx context.Context, scene playscenes.Scene, allowed p
 	return o, err
 }
 
+// PlayIn implements [rig.LanePlayer].
+func (s *suite) PlayIn(ctx context.Context, scene playscenes.Scene, l *rig.Lane) (*playscenes.Outcome, error) {
+	o, _, err := s.playIn(ctx, scene, l, playscenes.NoShortcuts, (*execution).letRecover)
+	return o, err
+}
+
 // lastWait follows the steps of a plan.
 type lastWait func(*execution, context.Context)
 
@@ -55,7 +61,12 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playsc
 	if err != nil {
 		return nil, nil, err
 	}
-	run := s.NewRun(scene.Plan, lane.Lane)
+	o, x, err := s.playIn(ctx, scene, lane.Lane, allowed, wait)
+	return o, x, errors.Join(err, s.giveBack(ctx, lane))
+}
+
+func (s *suite) playIn(ctx context.Context, scene playscenes.Scene, lane *rig.Lane, allowed playscenes.Shortcuts, wait lastWait) (*playscenes.Outcome, *execution, error) {
+	run := s.NewRun(scene.Plan, lane)
 	defer run.NotePlan()()
 	run.ReuseBackends(allowed)
 	x := &execution{suite: s, Run: run, Supervisor: rig.NewSupervisor[*process](run), scene: scene}
@@ -72,7 +83,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, allowed playsc
 			e.faults = append(e.faults, &fault{Step: step, left: max(1, step.Rounds)})
 		}
 	}
-	if err := errors.Join(x.takeSteps(goexit.While(ctx, x.Plan), wait), s.giveBack(ctx, lane)); err != nil {
+	if err := x.takeSteps(goexit.While(ctx, x.Plan), wait); err != nil {
 		return nil, nil, err
 	}
 	missed := x.conclude()

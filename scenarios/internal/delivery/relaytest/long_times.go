@@ -41,9 +41,13 @@ func (s *suite) longScenes() []playscenes.Scene {
 	}
 	for i := range scenes {
 		scenes[i].Demanded = declared > 0
+		scenes[i].HasRealPause = true
 	}
 	return scenes
 }
+
+// BeginPause implements [playscenes.Pauser].
+func (s *suite) BeginPause(ctx context.Context, scene playscenes.Scene) { s.BeginEarly(ctx, s, scene) }
 
 // takeClockStep takes a clock step in real time. If the plan has an outage, the time counts from its start, and ends it.
 func (x *execution) takeClockStep(ctx context.Context, d time.Duration) {

@@ -53,6 +53,7 @@ type suite struct {
 func Run(ctx context.Context, h *adapters.Harness, c *config.Config, found func(checker.Report)) (checker.Report, error) {
 	s := &suite{Rig: rig.New(h, c, plan.Relay), spare: make(chan reusableLane, parallelPlans)}
 	s.PlansAtOnce = parallelPlans
+	s.PlansHavePools = true
 	report, err := s.Test(ctx, s, found)
 	for len(s.spare) > 0 {
 		err = errors.Join(err, (<-s.spare).Close())
@@ -102,11 +103,7 @@ func (s *suite) Describe(r *checker.Report) {
 
 // Play implements [playscenes.Player]. No plan begins after a violation, because each may wait for the recovery time.
 func (s *suite) Play(ctx context.Context, scenes []playscenes.Scene) ([]playscenes.Outcome, error) {
-	ctx = s.AmongOthers(ctx, scenes)
-	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
-		return s.PlayAmongOthers(ctx, s, scene)
-	}
-	return playscenes.SideBySide(ctx, scenes, parallelPlans, play, (*playscenes.Outcome).Violated)
+	return s.PlayAmongOthers(ctx, s, scenes, (*playscenes.Outcome).Violated)
 }
 
 // PlayPatiently implements [playscenes.Player]. A plan has already waited for the recovery time.

@@ -41,7 +41,7 @@ func (s *suite) FirstScenes() []playscenes.Scene {
 	return []playscenes.Scene{sceneOf("nothing had failed", 1, running+"write k2")}
 }
 
-// Scenes implements [playscenes.Player]. Most violations in the first batch need no recovery time.
+// Scenes implements [playscenes.Player]. They are one batch, so that their waits overlap. Most violations of the first ones need none.
 func (s *suite) Scenes() [][]playscenes.Scene {
 	of := playscenes.Of
 	crash := playscenes.Any(model.WorkerCrashed)
@@ -72,7 +72,7 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 			Tagged(rows.BrokerFaults).Showing(of(1, model.PublishRefused).Times(3)...),
 		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect").Showing(crash),
 	}
-	return [][]playscenes.Scene{first, append(second, s.atPlaces()...), append(s.longScenes(), slowBatchScene())}
+	return [][]playscenes.Scene{slices.Concat(first, second, s.atPlaces(), s.longScenes(), []playscenes.Scene{slowBatchScene()})}
 }
 
 // slowBatchScene is for a relay that leases a batch, and publishes its events one by one. The other relay may take the rest over.

@@ -100,6 +100,7 @@ func (x *execution) letRecover(ctx context.Context) {
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool {
 			return w.Quiet > min(duplicateTimeout, x.Config.Recovery()) || !rig.Locked(&x.Mu, x.expectsDuplicate)
 		})
+		rig.Midway(ctx)
 		x.write(ctx, x.newEvent("last"), plan.Step{})
 	}
 	x.restart(ctx)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 )
 
 // A plan that waits in real time needs no processor. So it runs in a lane of its own, while the test goes on with other plans.
@@ -27,90 +29,150 @@ var backgroundRoom = semaphore.NewWeighted(backgroundLanes)
 // ErrNoLane says that the server had no room for a plan in the background.
 var ErrNoLane = errors.New("the plan got no namespace of its own")
 
+// ErrMustWait ends a run that has come to a long wait in real time.
+var ErrMustWait = errors.New("the plan has to wait in real time")
+
 // background has the plans of one test that run in this way.
 type background struct {
 	mu    sync.Mutex
-	plans []*Task
-	aside sync.WaitGroup // see [Rig.stepAside]
+	tasks []*Task
+	kept  map[RunKey]*Task // see [Rig.Keep]
 }
+
+// RunKey has all that changes the course of a run on new workers.
+type RunKey struct {
+	title, plan            string
+	Control                playscenes.Control
+	RealTimeUpTo, Patience time.Duration
+}
+
+// KeyOf returns the key of a scene's plain run.
+func KeyOf(scene playscenes.Scene) RunKey {
+	return RunKey{title: scene.Title, plan: scene.Plan.OneLine()}
+}
+
+// LanePlay plays a plan or a probe in a lane. A probe has no outcome.
+type LanePlay func(context.Context, *Lane) (*playscenes.Outcome, error)
 
 // Task is a plan in the background.
 type Task struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	err    error
+
+	outcome *playscenes.Outcome
+	fails   bool // the series may take the verdict of the outcome back
+	err     error
 }
 
 // InBackground starts a plan in a new lane. The plan outlives ctx, and ends with the test at the latest.
-func (r *Rig) InBackground(ctx context.Context, play func(context.Context, *Lane) error) *Task {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+func (r *Rig) InBackground(ctx context.Context, play LanePlay) *Task {
+	return r.startTask(ctx, func(ctx context.Context) (*playscenes.Outcome, error) { return r.withRoom(ctx, play) })
+}
+
+func (r *Rig) startTask(ctx context.Context, run func(context.Context) (*playscenes.Outcome, error)) *Task {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(callsite.Record(ctx)))
 	t := &Task{cancel: cancel, done: make(chan struct{})}
 	r.background.mu.Lock()
 	defer r.background.mu.Unlock()
-	r.background.plans = append(r.background.plans, t)
+	r.background.tasks = append(r.background.tasks, t)
 	go func() {
 		defer close(t.done)
-		t.err = r.inNewLane(ctx, play)
+		t.outcome, t.err = run(ctx)
+		t.fails = t.err == nil && t.outcome != nil && t.outcome.Violated()
 	}()
 	return t
 }
 
-func (r *Rig) inNewLane(ctx context.Context, play func(context.Context, *Lane) error) error {
-	weight := int64(weightOnLentServer)
-	if r.CanCrashServer() {
-		weight = 1
+func (r *Rig) withRoom(ctx context.Context, play LanePlay) (*playscenes.Outcome, error) {
+	weight := int64(1)
+	if r.Upstream != "" && !r.CanCrashServer() {
+		weight *= weightOnLentServer
+	}
+	if r.PlansHavePools {
+		weight *= weightOfLoop
 	}
 	if err := backgroundRoom.Acquire(ctx, weight); err != nil {
-		return err
+		return nil, err
 	}
 	defer backgroundRoom.Release(weight)
-	l, err := r.OpenLane(ctx)
+	return r.inNewLane(ctx, play)
+}
+
+func (r *Rig) inNewLane(ctx context.Context, play LanePlay) (*playscenes.Outcome, error) {
+	l, err := r.OpenLane(context.WithoutCancel(ctx)) // a server may still create a database after its client has left
 	if err != nil {
-		return ErrNoLane
+		return nil, ErrNoLane
 	}
 	defer r.CloseLane(l)
-	if !l.Data.Restores() { // it shares its data with other lanes
-		return ErrNoLane
-	}
 	return play(ctx, l)
 }
 
-// stepAside lets a plan that waits for the recovery time go on in the background, if the server has room. A lent server may have
-// none for the plan that starts next.
-func (r *Rig) stepAside(turn *playscenes.Turn) {
-	hasLentServer := r.Upstream != "" && !r.CanCrashServer()
-	if turn == nil || turn.IsGivenUp() || hasLentServer || !backgroundRoom.TryAcquire(weightOfLoop) {
-		return
-	}
-	r.background.aside.Add(1)
-	turn.GiveUp(func() {
-		backgroundRoom.Release(weightOfLoop)
-		r.background.aside.Done()
-	})
-}
-
-// Wait returns the error of the plan.
-func (t *Task) Wait(ctx context.Context) error {
+// Wait returns the result of the plan.
+func (t *Task) Wait(ctx context.Context) (*playscenes.Outcome, error) {
 	select {
 	case <-t.done:
-		return t.err
+		return t.outcome, t.err
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
+}
+
+// Fails waits for the plan, and reports whether it has a violation. Any goroutine may call it.
+func (t *Task) Fails(ctx context.Context) bool {
+	_, err := t.Wait(ctx)
+	return err == nil && t.fails
+}
+
+func (t *Task) isOver() bool {
+	select {
+	case <-t.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// Keep lets a task stand for the next run with this key.
+func (r *Rig) Keep(key RunKey, t *Task) {
+	r.background.mu.Lock()
+	defer r.background.mu.Unlock()
+	r.background.kept[key] = t
+}
+
+// Kept returns nil if no task stands for the run.
+func (r *Rig) Kept(key RunKey) *Task {
+	return Locked(&r.background.mu, func() *Task { return r.background.kept[key] })
+}
+
+// Collect waits for the task that stands for a run. Each task counts only once. Without one, the error is [ErrNoLane].
+func (r *Rig) Collect(ctx context.Context, key RunKey) (*playscenes.Outcome, error) {
+	t := Locked(&r.background.mu, func() *Task {
+		defer delete(r.background.kept, key)
+		return r.background.kept[key]
+	})
+	if t == nil {
+		return nil, ErrNoLane
+	}
+	return t.Wait(ctx)
 }
 
 // RunningInBackground returns the plans that have not ended.
 func (r *Rig) RunningInBackground() (running []*Task) {
 	r.background.mu.Lock()
 	defer r.background.mu.Unlock()
-	for _, t := range r.background.plans {
-		select {
-		case <-t.done:
-		default:
+	for _, t := range r.background.tasks {
+		if !t.isOver() {
 			running = append(running, t)
 		}
 	}
 	return running
+}
+
+// AwaitBackground is for a plan that crashes the server.
+func (r *Rig) AwaitBackground(ctx context.Context) {
+	for _, t := range r.RunningInBackground() {
+		_, _ = t.Wait(ctx) // the plan that needs its outcome reports the error
+	}
 }
 
 // StopBackground ends the plans whose outcomes the test did not need.

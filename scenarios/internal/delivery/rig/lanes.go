@@ -11,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -85,7 +84,7 @@ func (l *Lane) Close() (err error) {
 // KeepLanes opens the first of the lanes that last until the test ends. slots limits what runs at once; each plan takes
 // [Need.Slots] of them. setUpLane runs in each new lane, unless it is nil.
 func (r *Rig) KeepLanes(ctx context.Context, slots int, setUpLane func(context.Context, *Lane) error) (err error) {
-	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), slotCount: slots, idle: make(chan *Lane, MostLanes+backgroundLanes), setUpLane: setUpLane}
+	r.lanes = lanes{slots: semaphore.NewWeighted(int64(slots)), slotCount: slots, idle: make(chan *Lane, MostLanes), setUpLane: setUpLane}
 	if r.First, err = r.OpenLane(ctx); err == nil {
 		r.idle <- r.First
 	}
@@ -95,7 +94,7 @@ func (r *Rig) KeepLanes(ctx context.Context, slots int, setUpLane func(context.C
 // Need is what a plan takes while it runs.
 type Need struct {
 	Slots int
-	// OwnLane asks for a lane in which no other plan runs. Only also removes all other lanes, and needs all slots.
+	// OwnLane asks for a lane in which no other plan runs. ClosesOthers also removes all other lanes, and needs all slots.
 	OwnLane, ClosesOthers bool
 	// WaitsForLane takes the next lane that is free, if no further one can be opened.
 	WaitsForLane bool
@@ -113,10 +112,8 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 		return nil, nil, err
 	}
 	release := func() { r.slots.Release(int64(n.Slots)) }
-	if n.Slots == r.slotCount {
-		r.background.aside.Wait()
-	} else if turn := playscenes.TurnOf(ctx); turn != nil {
-		release = turn.Hold(release)
+	if n.ClosesOthers {
+		r.AwaitBackground(ctx)
 	}
 	if !n.OwnLane {
 		return r.First, release, nil

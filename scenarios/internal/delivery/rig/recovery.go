@@ -3,59 +3,206 @@ package rig
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// A stuck program makes each plan wait for the whole recovery time. This file ends the waits of the other plans once one plan has
-// timed out, so that only that plan and its confirmation wait to the end. A run that fills its table needs each outcome, so there
-// the plans wait side by side.
+// A loop or a relay that has lost a message is just silent, so its plan has to wait for the whole recovery time. And a violation
+// counts only if a run without shortcuts shows it, too. This file makes all of those waits one.
+//
+// A plan that falls silent gets a twin: a run without shortcuts, in the background. If the twin falls silent, too, it replaces the
+// first run, and the next plan starts. Otherwise the first run goes on, because it may have met a rare bug.
+
+const (
+	// suspiciousSilence is longer than the usual back-offs.
+	suspiciousSilence = 3 * time.Second
+	// longWait is the least wait that is worth a twin.
+	longWait = 10 * time.Second
+	// convincingWait is more than the other plans can delay one, even if all of them share a lock.
+	convincingWait = 30 * time.Second
+)
+
+// LanePlayer is the player of a loop or a relay.
+type LanePlayer interface {
+	playscenes.Player
+	// PlayIn runs a plan without shortcuts, in a lane that it has to itself. Once all of its messages are done, and before one
+	// more comes, it calls [Midway].
+	PlayIn(context.Context, playscenes.Scene, *Lane) (*playscenes.Outcome, error)
+}
 
 // recovery is what the plans of one test know of each other's waits.
 type recovery struct {
-	mu       sync.Mutex
-	timeouts int // waits that have ended with a violation
-	toldAt   time.Time
+	startProbe sync.Once
+	probe      *Task       // see [Rig.probeIndependence]
+	hasSuspect atomic.Bool // a twin has replaced its plan
+
+	mu     sync.Mutex
+	toldAt time.Time
 }
 
-// timeoutsBeforeKey is the context key for the number of timeouts when the plans began.
-type timeoutsBeforeKey struct{}
-
-// AmongOthers marks the context of plans that may be left out once another plan has timed out.
-func (r *Rig) AmongOthers(ctx context.Context, scenes []playscenes.Scene) context.Context {
-	if len(scenes) > 0 && scenes[0].FillsTable {
-		return ctx
+// PlayAmongOthers is [playscenes.Player.Play] for a loop or a relay. No further plan begins after an outcome that ends the batch.
+func (r *Rig) PlayAmongOthers(ctx context.Context, p LanePlayer, scenes []playscenes.Scene, endsBatch func(*playscenes.Outcome) bool) ([]playscenes.Outcome, error) {
+	play := func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
+		return r.playUnlessItWaits(ctx, p, scene)
 	}
-	return context.WithValue(ctx, timeoutsBeforeKey{}, Locked(&r.recovery.mu, func() int { return r.recovery.timeouts }))
+	outcomes, err := playscenes.SideBySide(ctx, scenes, r.PlansAtOnce, play, endsBatch)
+	for i, scene := range scenes {
+		hasOwnResult := outcomes[i].Log != nil || outcomes[i].IsWaiting
+		if err != nil || hasOwnResult || r.Kept(KeyOf(scene)) == nil {
+			continue
+		}
+		if o, err := play(ctx, scene); err == nil { // otherwise it stays left out
+			outcomes[i] = *o
+		}
+	}
+	return outcomes, err
 }
 
-// convincingWait is more than the other plans can delay one, even if all of them share a lock.
-const convincingWait = 30 * time.Second
-
-// PlayAmongOthers plays one of several plans of a loop or a relay. In a run that fills its table, the reruns of the violations
-// would take the recovery time one after the other. So there a plan takes no shortcut, and needs no rerun if it has waited in vain.
-// The first finding of a test has always failed alone, too.
-func (r *Rig) PlayAmongOthers(ctx context.Context, p playscenes.Player, scene playscenes.Scene) (*playscenes.Outcome, error) {
-	if !scene.FillsTable || r.Config.Recovery() < convincingWait {
+// playUnlessItWaits follows [playscenes.Scene.OnWait].
+func (r *Rig) playUnlessItWaits(ctx context.Context, p LanePlayer, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	mayLeave := scene.OnWait != playscenes.WaitsInPlace
+	waiting := &playscenes.Outcome{Scene: scene, IsWaiting: true}
+	if CrashesServer(scene.Plan) {
+		if mayLeave && len(r.RunningInBackground()) > 0 {
+			return waiting, nil
+		}
 		return p.PlayAlone(ctx, scene, r.Allowed())
 	}
-	o, err := p.PlayAlone(callsite.Record(ctx), scene, playscenes.NoShortcuts)
-	if err == nil && o.HasWaited() {
+	if r.Kept(KeyOf(scene)) == nil {
+		if o, err := r.playUntilSilent(ctx, p, scene); !errors.Is(err, ErrMustWait) {
+			return o, err
+		}
+	}
+	if mayLeave {
+		return waiting, nil
+	}
+
+	o, err := r.Collect(ctx, KeyOf(scene))
+	if errors.Is(err, ErrNoLane) {
+		return p.PlayAlone(ctx, scene, r.Allowed())
+	}
+	if err == nil && o.HasWaited() && r.Config.Recovery() >= convincingWait {
 		o.MarkFaithful()
 	}
 	return o, err
 }
 
-func (r *recovery) note(o *playscenes.Outcome) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if o.HasWaited() {
-		r.timeouts++
+// CrashesServer reports whether a plan would hit those in other lanes, too.
+func CrashesServer(p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep || step.Fault.OfServer() })
+}
+
+// playUntilSilent puts a silent random plan off if the test is red or has a suspect, because its wait would end later than that one.
+func (r *Rig) playUntilSilent(ctx context.Context, p LanePlayer, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	mayBeNeedless := scene.FillsTable || r.recovery.hasSuspect.Load()
+	if scene.OnWait == playscenes.IsDropped && mayBeNeedless {
+		return p.PlayAlone(onSilence(ctx, func(_, _ time.Duration) bool { return true }), scene, r.Allowed())
 	}
+	return r.playWithTwin(ctx, p, scene)
+}
+
+// playWithTwin returns [ErrMustWait] if the twin has replaced the run.
+func (r *Rig) playWithTwin(ctx context.Context, p LanePlayer, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	var twin *Task
+	var isTwinSilent atomic.Bool
+	startTwin := sync.OnceFunc(func() {
+		twin = r.startTwin(onSilence(ctx, func(_, _ time.Duration) bool {
+			isTwinSilent.Store(true)
+			return false
+		}), p, scene)
+	})
+	isReplaced := func(quiet, limit time.Duration) bool {
+		startTwin()
+		return isTwinSilent.Load() && quiet < limit/2 // a twin that had to wait for room would end far later
+	}
+	o, err := p.PlayAlone(onSilence(ctx, isReplaced), scene, r.Allowed())
+	switch {
+	case twin == nil:
+	case errors.Is(err, ErrMustWait):
+		r.Keep(KeyOf(scene), twin)
+		r.recovery.hasSuspect.Store(true)
+	case err == nil && !o.Violated() && twin.isOver() && twin.fails:
+		return twin.outcome, nil
+	default:
+		twin.cancel()
+	}
+	return o, err
+}
+
+func (r *Rig) startTwin(ctx context.Context, p LanePlayer, scene playscenes.Scene) *Task {
+	r.recovery.startProbe.Do(func() { r.probeIndependence(ctx, p) })
+	play := func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
+		defer r.meter.Wait("it is clear what happens when " + scene.Title)()
+		return p.PlayIn(ctx, scene, l)
+	}
+	return r.startTask(ctx, func(ctx context.Context) (*playscenes.Outcome, error) {
+		if _, err := r.recovery.probe.Wait(ctx); err != nil {
+			return nil, err
+		}
+		return r.withRoom(ctx, play)
+	})
+}
+
+// BeginEarly is [playscenes.Pauser.BeginPause] for a loop or a relay.
+func (r *Rig) BeginEarly(ctx context.Context, p LanePlayer, scene playscenes.Scene) {
+	if r.Config.Recovery() < longWait || r.Kept(KeyOf(scene)) != nil {
+		return
+	}
+	r.Keep(KeyOf(scene), r.startTwin(ctx, p, scene))
+	_, _ = r.recovery.probe.Wait(ctx) // until then it could disturb a plan that runs alone
+}
+
+// probeIndependence starts a task that fails if plans can disturb each other, as they do through a pool in a variable of the
+// package. It plays one clean plan in the middle of another. A lock that a stuck plan holds would stop both.
+func (r *Rig) probeIndependence(ctx context.Context, p LanePlayer) {
+	playClean := func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
+		o, err := p.PlayIn(ctx, p.FirstScenes()[0], l)
+		if err == nil && o.IsProof() {
+			r.Undecided(note.Unconfirmed, o.Report.Reasons[0].Sentence+" "+playscenes.OnlyBesideOthers)
+		}
+		if err != nil || o.Report.Verdict != checker.Pass {
+			return nil, ErrNoLane
+		}
+		return nil, nil
+	}
+	ctx = onSilence(ctx, func(quiet, limit time.Duration) bool { return quiet > min(longWait, limit/2) })
+	r.recovery.probe = r.InBackground(ctx, func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
+		sharesData := r.Upstream != "" && r.Prepare == nil
+		if sharesData || !KeepsToLanes(ctx) {
+			return nil, ErrNoLane
+		}
+		innerErr := ErrNoLane
+		playInner := sync.OnceFunc(func() { _, innerErr = r.inNewLane(ctx, playClean) })
+		_, err := playClean(context.WithValue(ctx, midwayKey{}, playInner), l)
+		return nil, cmp.Or(err, innerErr)
+	})
+}
+
+type midwayKey struct{}
+
+// Midway lets a probe play another plan while the programs of this one are idle.
+func Midway(ctx context.Context) {
+	if play, isProbe := ctx.Value(midwayKey{}).(func()); isProbe {
+		play()
+	}
+}
+
+// silenceHook is asked again and again during a suspicious silence. It reports whether the run ends with [ErrMustWait].
+type silenceHook func(quiet, limit time.Duration) (endsRun bool)
+
+type silenceKey struct{}
+
+func onSilence(ctx context.Context, hook silenceHook) context.Context {
+	return context.WithValue(ctx, silenceKey{}, hook)
 }
 
 // noticeableWait is more than a loop usually needs for a restart.
@@ -68,17 +215,12 @@ func (r *Rig) SayWaiting(limit time.Duration, until string) {
 	}
 }
 
-// AwaitsRecovery is for each turn of a wait for the recovery time. It tells the user of a long wait, and ends one that another plan has
-// made useless. The caller does not hold Mu.
+// AwaitsRecovery is for each turn of a wait for the recovery time. It tells the user of a long wait, and ends one that a twin has
+// taken over. The caller does not hold Mu.
 func (r *Run) AwaitsRecovery(ctx context.Context, quiet, limit time.Duration, until string) {
-	if quiet > noticeableWait {
-		r.rig.stepAside(playscenes.TurnOf(ctx))
-	}
 	known := &r.rig.recovery
-	before, isAmongOthers := ctx.Value(timeoutsBeforeKey{}).(int)
 	known.mu.Lock()
-	isUseless := isAmongOthers && known.timeouts > before && limit-quiet > noticeableWait
-	isNews := !isUseless && quiet > noticeableWait && time.Since(known.toldAt) > limit
+	isNews := quiet > noticeableWait && time.Since(known.toldAt) > limit
 	if isNews {
 		known.toldAt = time.Now()
 	}
@@ -86,9 +228,12 @@ func (r *Run) AwaitsRecovery(ctx context.Context, quiet, limit time.Duration, un
 	if isNews {
 		r.rig.SayWaiting(limit, until)
 	}
-	if isUseless {
+
+	endsRun, hasHook := ctx.Value(silenceKey{}).(silenceHook)
+	isSuspicious := quiet > suspiciousSilence && limit >= longWait
+	if hasHook && isSuspicious && endsRun(quiet, limit) {
 		r.Mu.Lock()
 		defer r.Mu.Unlock()
-		r.Failure = cmp.Or(r.Failure, playscenes.ErrLeftOut)
+		r.Failure = cmp.Or(r.Failure, ErrMustWait)
 	}
 }

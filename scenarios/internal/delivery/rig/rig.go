@@ -31,6 +31,8 @@ type Rig struct {
 	Called  atomic.Bool // see [playscenes.Series.Called]
 	// PlansAtOnce is how many random plans run side by side.
 	PlansAtOnce int
+	// PlansHavePools says that a plan takes more connections than that of a handler.
+	PlansHavePools bool
 	// InsteadOfPlans replaces the plans of a test that only wants to know the code, or to play its scenes. It is nil for a whole test.
 	InsteadOfPlans func(*playscenes.Series) (checker.Report, error)
 	// TestsHandler is [playscenes.Series.OfHandler].
@@ -67,6 +69,7 @@ type Rig struct {
 func New(h *adapters.Harness, c *config.Config, tier plan.Tier) *Rig {
 	r := &Rig{Harness: h, Config: c, tier: tier, Sender: observe.Sender{ID: c.MessageID, Body: c.MessageBody, Kinds: c.Events}}
 	r.meter = new(activity.Meter)
+	r.background.kept = map[RunKey]*Task{}
 	for _, hook := range h.Hooks {
 		r.AgeingShortcut.Add(hook.Query)
 	}

@@ -261,6 +261,5 @@ func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, a
 		r.doubtDroppedEffects()
 		r.noticeForgetting(o)
 	}
-	r.rig.recovery.note(o)
 	return o
 }
