@@ -134,6 +134,7 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 
 	if m.isAlone() {
 		m.waitsUpTo = s.longestWaitInPlace(scene.OnWait)
+		m.waitsInBackground = !waiting.IsDropped && !s.startsProcesses() // a second run would start them again
 	}
 	o, err := s.play(ctx, scene, m)
 	if !errors.Is(err, rig.ErrMustWait) {

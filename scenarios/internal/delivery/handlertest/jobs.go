@@ -54,6 +54,7 @@ func (m mode) ofJobs() jobs.Mode {
 		NewWorkers:     m.needsNewWorkers(),
 		HoldsStalled:   m.control == playscenes.HoldsStalled,
 		WaitsLong:      m.control == playscenes.WaitsLong,
+		LeavesLongWait: m.waitsInBackground,
 		IsBesideOthers: m.may(playscenes.ParallelNamespaces),
 	}
 }

@@ -23,9 +23,10 @@ type mode struct {
 	meeting *meeting  // nil: the deliveries begin one after the other
 	lane    *rig.Lane // nil: the plan takes one of the lanes that the test keeps
 
-	takesStandby    bool // a new worker may have started before the plan
-	sparesJobWorker bool // a crash only cuts the web process off, and its job worker goes on
-	keepsNewWorkers bool // for the next plan, although this one may not reuse any
+	waitsInBackground bool // the plan can begin again there if it has to wait for a slow sweeper
+	takesStandby      bool // a new worker may have started before the plan
+	sparesJobWorker   bool // a crash only cuts the web process off, and its job worker goes on
+	keepsNewWorkers   bool // for the next plan, although this one may not reuse any
 }
 
 // purpose says what the kit wants to know from a run.

@@ -49,6 +49,7 @@ func (s *suite) setWork() {
 		s.work = deferredWork{s}
 		s.workers.fetch = true
 		s.workers.doJobs = true
+		s.PlansHavePools = true
 		s.workers.negligibleStart = 0 // the kit cannot see when a job worker is ready, so each start may be slow
 	}
 }

@@ -75,6 +75,8 @@ type Mode struct {
 	HoldsStalled bool
 	// WaitsLong gives a job that has met a fault as long as a slow sweeper takes. Unlike Patience, it leaves the steps of ageing as they are.
 	WaitsLong bool
+	// LeavesLongWait ends the plan with [rig.ErrMustWait] if a job needs a slow sweeper.
+	LeavesLongWait bool
 	// IsBesideOthers says that plans in other lanes take processor time, so this one measures no time.
 	IsBesideOthers bool
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -185,6 +186,10 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 		return limit
 	}
 
+	if awaitsSweeper && w.mode.LeavesLongWait && limit > repeatableWait {
+		w.err = rig.ErrMustWait
+		return limit
+	}
 	if awaitsSweeper && w.mode.WaitsLong {
 		p.announceLongWait()
 	}

@@ -123,11 +123,13 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		playscenes.OnDemand(s.scenesOfOptions()...),
 		s.scenesOfEffects(),
 		s.scenesOfDatabase(),
+		s.faultPairScenes(),
+		s.scenesOfBranches(),
 	)
 	if window := s.Config.RedeliveryWindow; window > 0 && s.canAge {
 		first = append(first, playscenes.OnDemand(lateDuplicateScene(observe.JustWithin(window)))...)
 	}
-	batches := [][]playscenes.Scene{first, second, append(s.faultPairScenes(), s.scenesOfBranches()...)}
+	batches := [][]playscenes.Scene{first, second}
 	if s.deliveryLimit > 0 {
 		batches = append(batches, []playscenes.Scene{deliveryLimitScene()})
 	}
