@@ -100,9 +100,7 @@ type Harness struct {
 	// nil, workers are goroutines.
 	Process *Process
 
-	// Deprecated: Use ExternalSystem.
-	Outside func(ctx context.Context, namespace string) (model.ExternalSystem, error)
-	_       struct{}
+	_ struct{}
 }
 
 // Env is what the kit passes to the Open functions of a [Harness]: the surroundings of one worker.

@@ -86,34 +86,6 @@ func TestFromForwardsEveryCall(t *testing.T) {
 	}
 }
 
-type claimTable struct{ table }
-
-func (t *claimTable) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (bool, error) {
-	_, claimed, err := t.table.Begin(ctx, consumer, id, now, lease)
-	return claimed, err
-}
-
-func TestFromBoolForwardsEveryCall(t *testing.T) {
-	boom := errors.New("boom")
-	mine := &claimTable{table{claimed: true, err: boom}}
-	store := adapters.FromBool(mine)
-	ctx := context.Background()
-
-	r, claimed, err := store.Begin(ctx, "c", "m", time.Unix(5, 0), time.Second)
-	if r.State != model.Absent || !claimed || !errors.Is(err, boom) {
-		t.Errorf("Begin returned %+v, %v, %v", r, claimed, err)
-	}
-	if err := store.Complete(ctx, "c", "m", time.Unix(6, 0)); !errors.Is(err, boom) {
-		t.Errorf("Complete returned %v, want the store's own error", err)
-	}
-	if n, err := store.Prune(ctx, time.Unix(7, 0)); n != 7 || !errors.Is(err, boom) {
-		t.Errorf("Prune returned %d, %v, want 7 and the store's own error", n, err)
-	}
-	if want := "[begin c m 5 1s complete c m 6 prune 7]"; fmt.Sprint(mine.calls) != want {
-		t.Errorf("the store got the calls %v, want %s", mine.calls, want)
-	}
-}
-
 func TestFromHidesOptionalInterfaces(t *testing.T) {
 	mine := &table{}
 	store := adapters.From(mine, record)

@@ -68,7 +68,7 @@ func (h *History) Events() []Event {
 		}
 	}
 	for i := range h.Operations {
-		o := h.Operations[i].withoutDeprecated()
+		o := &h.Operations[i]
 		e := Event{Operation: o, Presented: o.Claim, Grants: o.ID, Rows: -1, Crashed: o.Call < crashed}
 		e.Marks = h.Contract.ClaimIsMark && o.Kind == Begin
 		if id, again := first[o.ID]; again {

@@ -33,9 +33,6 @@ type History struct {
 	// effect proves nothing.
 	LedgerRead int64
 	Effects    []EffectRow
-
-	// Deprecated: Use Situations. The kit reads this field, and never sets it.
-	Marks []Mark
 }
 
 // Fault is something that was broken on purpose from one moment to another.
@@ -77,7 +74,7 @@ func (h *History) Validate() error {
 	moments := make([]int64, 0, 2*len(h.Operations))
 	last := int64(0)
 	for i := range h.Operations {
-		o := h.Operations[i].withoutDeprecated()
+		o := &h.Operations[i]
 		if err := h.validate(i, o, last); err != nil {
 			return fmt.Errorf("model: history: operation %d: %w", i+1, err)
 		}

@@ -115,8 +115,6 @@ type Answer struct {
 	Result         string
 	HasResult      bool // distinguishes an empty result from none
 
-	// Deprecated: Use DeliveryResult. The kit reads this field, and never sets it.
-	Told Result
 }
 
 // SetRecord copies a record into the answer.
@@ -204,9 +202,6 @@ type Operation struct {
 	// Unreachable is the ID of the fault that kept the worker from its server during the whole call, or zero. The store
 	// answered all the same, so the answer did not come from the server.
 	Unreachable int
-
-	// Deprecated: Use Hung. The kit reads this field, and never sets it.
-	Late bool
 }
 
 // Known reports whether the call returned with a known outcome. Only then is its answer checked.

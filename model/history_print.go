@@ -2,7 +2,6 @@ package model
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +20,7 @@ func (h *History) Print() string {
 		p.field(f.Detail != "", "detail", quote(f.Detail))
 		p.WriteByte('\n')
 	}
-	for _, m := range slices.Concat(h.Situations, h.Marks) {
+	for _, m := range h.Situations {
 		p.line("situation %s %d", quote(m.Name), m.Count)
 	}
 	for i := range h.Operations {
@@ -146,7 +145,6 @@ func (p *printer) operation(o *Operation) {
 }
 
 func (p *printer) answer(sh shape, o *Operation) {
-	o = o.withoutDeprecated()
 	a := &o.Answer
 	if o.Return == 0 {
 		p.WriteString(" pending")

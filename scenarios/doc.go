@@ -23,9 +23,6 @@
 // Package providertest stands for an HTTP provider. With package processtest, each worker is a real process. Each further [Option]
 // describes your service or sizes the run, and [Settings] lists the environment variables.
 //
-// A new test needs none of the deprecated names in the index: the group of the constant [ByName], [Class], [ExperimentRow], and [Plan]
-// with ParsePlan and its parts Bytes, Circumstances, Fault, Point, Step, Style, Trouble, Verb and Which.
-//
 // # When a test fails
 //
 // Test prints the steps that show what went wrong, and a command that repeats them. It also writes the failing plan to

@@ -57,7 +57,6 @@ func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, er
 		return checker.Report{}, err
 	}
 	r, err := verify(ctx, targetOf(&h), c)
-	r.FillDeprecated()
 	const keepFailed = false
 	return r, errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
 }
@@ -81,7 +80,6 @@ func escapeControls(name string) string {
 
 // targetOf is the first step of each run, also in a worker process. So it learns which secrets the run could meet.
 func targetOf(h *Harness) target.Target {
-	moveDeprecatedField(h)
 	if secrets.KnowEnvironment(os.Environ()); h.Process != nil {
 		secrets.KnowEnvironment(h.Process.Env)
 	}
@@ -208,7 +206,6 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	if err == nil && failsOnlyInZone(ctx, t, c, &r) {
 		r.Reasons = withZoneHint(r.Reasons, t.Harness)
 	}
-	r.Observed = append(r.Observed, c.IdleOptions(entry)...)
 	return r, err
 }
 

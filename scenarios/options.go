@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/config"
-	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Option changes one setting of a run. An environment variable overrides it, so that a printed command replays a plan
@@ -104,17 +103,17 @@ func Out(dir string) Option { return func(c *config.Config) { c.Out = dir } }
 // Only runs these tiers and no other. A handler has two: [Handwritten], its scenes, and [Concurrent], its search
 // and random plans.
 func Only(tiers ...Tier) Option {
-	return func(c *config.Config) { c.Only = append(c.Only, renamed(tiers, plan.TierNamed)...) }
+	return func(c *config.Config) { c.Only = append(c.Only, tiers...) }
 }
 
 // Without skips these tiers.
 func Without(tiers ...Tier) Option {
-	return func(c *config.Config) { c.Without = append(c.Without, renamed(tiers, plan.TierNamed)...) }
+	return func(c *config.Config) { c.Without = append(c.Without, tiers...) }
 }
 
 // Classes restricts the chaos tier to these fault classes. Only a store takes this option.
 func Classes(classes ...FaultClass) Option {
-	return func(c *config.Config) { c.Classes = append(c.Classes, renamed(classes, plan.ClassNamed)...) }
+	return func(c *config.Config) { c.Classes = append(c.Classes, classes...) }
 }
 
 // Require fails the test if the store lacks a capability, which is the name of an optional interface such as "Fencer". A

@@ -40,9 +40,6 @@ func SelfCheck(t *testing.T, h Harness, opts ...Option) {
 		return
 	}
 	noteRapidChecks(t, h.Name)
-	for _, note := range c.IdleOptions(tierOf(&h)) {
-		t.Logf("%s: %s", h.Name, note)
-	}
 	ctx, cancel := beforeDeadline(t)
 	defer cancel()
 	run := func(ctx context.Context) (*selfcheck.Result, error) { return selfcheck.Run(ctx, of, c) }

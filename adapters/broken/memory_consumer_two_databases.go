@@ -13,7 +13,7 @@ import (
 // effect of every message that it finds in this state.
 const SendsInDoubt Flaw = "sends-in-doubt"
 
-// Books are a database with the dedup records and one with the effects. No transaction spans both. They survive a
+// TwoDatabases are a database with the dedup records and one with the effects. No transaction spans both. They survive a
 // crash of the consumers.
 type TwoDatabases struct {
 	flaw    Flaw
@@ -24,7 +24,7 @@ type TwoDatabases struct {
 	inDoubt int
 }
 
-// NewBooks returns empty databases for consumers with one flaw, or with None.
+// NewTwoDatabases returns empty databases for consumers with one flaw, or with None.
 func NewTwoDatabases(flaw Flaw) *TwoDatabases {
 	return &TwoDatabases{flaw: flaw, records: map[model.Key]model.State{}, rows: map[model.Key]bool{}}
 }
@@ -49,8 +49,8 @@ func (d *TwoDatabases) Doubts() int {
 // With None, the business table has a unique key. A repeated effect then changes nothing, so that the effect can safely be
 // written first.
 type TwoDatabaseConsumer struct {
-	*Books // the alias keeps the name of the field
-	alive  context.Context
+	*TwoDatabases
+	alive context.Context
 }
 
 // NewApart returns a worker that crashes when the context alive ends.

@@ -14,7 +14,7 @@ import (
 // RedisConsumer is a whole consumer on a [RedisTTL]. One script writes the effect together with DONE, if the claim is still
 // its own. Its flaws are AcksFirst, EffectFirst and DeletesByKey.
 type RedisConsumer struct {
-	*TTL  // the alias keeps the name of the field
+	*RedisTTL
 	Lease time.Duration
 }
 

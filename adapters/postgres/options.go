@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -54,9 +53,7 @@ type Options struct {
 	// statement for that long, the server ends the session. Until then other calls for the same key wait.
 	CommitIdleTimeout time.Duration
 
-	// Deprecated: Use CommitIdleTimeout, which wins if both are set.
-	CommitIdle time.Duration
-	_          struct{}
+	_ struct{}
 }
 
 func (o Options) withDefaults() Options {
@@ -76,7 +73,7 @@ func (o Options) withDefaults() Options {
 		o.PruneBatch = DefaultPruneBatch
 	}
 	if o.CommitIdleTimeout == 0 {
-		o.CommitIdleTimeout = cmp.Or(o.CommitIdle, DefaultCommitIdleTimeout)
+		o.CommitIdleTimeout = DefaultCommitIdleTimeout
 	}
 	return o
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,13 +37,9 @@ type Broker struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 
-	topicsBefore, groupsBefore map[string]bool // in a real cluster, before this test
-
 	mu          sync.Mutex
 	connections map[*Connection]struct{}
-	nodes       map[int32]string // their addresses; in a real cluster, those of Attach
-	topics      map[string]bool  // made or written to here
-	groups      map[string]bool  // joined or committed to here
+	nodes       map[int32]string // their addresses; in a real cluster, those of Borrow
 
 	following sync.Mutex
 	traffic   map[string]*traffic // by topic
@@ -86,39 +81,10 @@ func Start() (*Broker, error) {
 	return b, err
 }
 
-// Attach uses a real cluster without TLS and without a login. Each address is a host:port.
-//
-// Close deletes the topics and groups that were made through this Broker or its connections. Topics and groups that were
-// there before stay, but clients can read and change them. [Borrow] prevents that.
-func Attach(addresses []string) (*Broker, error) {
-	if len(addresses) == 0 {
-		return nil, errors.New("kafka: attach: no address")
-	}
-	b, err := open(nil, new(net.Dialer), addresses)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	topics, err := b.admin.ListTopics(ctx)
-	groups, groupsErr := b.admin.ListGroups(ctx)
-	if err = errors.Join(err, groupsErr); err != nil {
-		b.client.Close()
-		return nil, fmt.Errorf("kafka: attach to %q: %w", addresses, err)
-	}
-	for _, name := range topics.Names() {
-		b.topicsBefore[name] = true
-	}
-	for _, name := range groups.Groups() {
-		b.groupsBefore[name] = true
-	}
-	return b, nil
-}
-
 func open(cluster *kfake.Cluster, network dialer, addresses []string) (*Broker, error) {
 	b := &Broker{
-		cluster: cluster, network: network, topicsBefore: map[string]bool{}, groupsBefore: map[string]bool{},
-		connections: map[*Connection]struct{}{}, nodes: map[int32]string{}, topics: map[string]bool{}, groups: map[string]bool{},
+		cluster: cluster, network: network,
+		connections: map[*Connection]struct{}{}, nodes: map[int32]string{},
 		traffic: map[string]*traffic{},
 	}
 	for i, address := range addresses {
@@ -176,47 +142,10 @@ func (b *Broker) Close() error {
 	}
 	if b.space != nil {
 		err = errors.Join(err, b.space.close())
-	} else if b.cluster == nil {
-		err = errors.Join(err, b.deleteOwn())
 	}
 	b.client.Close()
 	if b.cluster != nil {
 		b.cluster.Close()
 	}
 	return err
-}
-
-// deleteOwn deletes the topics and groups that were made here. Groups go first, because a group may name the topics.
-func (b *Broker) deleteOwn() error {
-	made := func(used, before map[string]bool) (names []string) {
-		for name := range used {
-			if !before[name] {
-				names = append(names, name)
-			}
-		}
-		return names
-	}
-	b.mu.Lock()
-	groups, topics := made(b.groups, b.groupsBefore), made(b.topics, b.topicsBefore)
-	b.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	var err error
-	if len(groups) > 0 {
-		deleted, e := b.admin.DeleteGroups(ctx, groups...)
-		err = errors.Join(err, e)
-		for _, group := range deleted {
-			if !errors.Is(group.Err, kerr.GroupIDNotFound) { // the consumer joined, but never committed
-				err = errors.Join(err, group.Err)
-			}
-		}
-	}
-	if len(topics) > 0 {
-		deleted, e := b.admin.DeleteTopics(ctx, topics...)
-		err = errors.Join(err, e, deleted.Error())
-	}
-	if err != nil {
-		return fmt.Errorf("kafka: delete the topics and groups of this test: %w", err)
-	}
-	return nil
 }

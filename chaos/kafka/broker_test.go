@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -121,28 +120,9 @@ func TestTopicOfConsumerIsListed(t *testing.T) {
 	}
 }
 
-func TestAttachedClusterIsLeftAsFound(t *testing.T) {
-	cluster := withMessages(t, 1)
-	if err := cluster.Commit(limited(t), "old", topic, map[int32]int64{0: 1}); err != nil {
-		t.Fatal(err)
-	}
-	b, err := Attach(connect(t, cluster, Options{}).Brokers()[:1])
+func TestRealClusterIsNotBroken(t *testing.T) {
+	b, _, err := Borrow(limited(t), connect(t, withMessages(t, 1), Options{}).Brokers()[:1])
 	if err != nil {
-		t.Fatal(err)
-	}
-	ctx := limited(t)
-	if topics, err := b.Topics(ctx); err != nil || len(topics) != 0 {
-		t.Errorf("topics of others are listed: %q, %v", topics, err)
-	}
-	if err := b.CreateTopic(ctx, "new", 1); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := b.Publish(ctx, "new", 0, nil, []byte("m0")); err != nil {
-		t.Fatal(err)
-	}
-	c := connect(t, b, Options{})
-	client := newClient(t, c, kgo.ConsumeTopics("new"))
-	if err := client.CommitRecords(ctx, read(t, client, 1)...); err != nil {
 		t.Fatal(err)
 	}
 	for name, err := range map[string]error{
@@ -155,22 +135,14 @@ func TestAttachedClusterIsLeftAsFound(t *testing.T) {
 	if err := b.Close(); err != nil {
 		t.Error(err)
 	}
-	topics, err := cluster.admin.ListTopics(ctx)
-	if err != nil || !slices.Equal(topics.Names(), []string{topic}) {
-		t.Errorf("the topics are %q, %v", topics.Names(), err)
-	}
-	groups, err := cluster.admin.ListGroups(ctx)
-	if err != nil || !slices.Equal(slices.Collect(maps.Keys(groups)), []string{"old"}) {
-		t.Errorf("the groups are %v, %v", groups, err)
-	}
 }
 
-func TestAttachNamesUnreachableAddress(t *testing.T) {
+func TestBorrowNamesUnreachableAddress(t *testing.T) {
 	b := withMessages(t, 0)
 	c := connect(t, b, Options{})
 	addresses := c.Brokers()[:1]
 	c.Cut() // nothing listens there any more
-	if _, err := Attach(addresses); err == nil || !strings.Contains(err.Error(), addresses[0]) {
+	if _, _, err := Borrow(limited(t), addresses); err == nil || !strings.Contains(err.Error(), addresses[0]) {
 		t.Errorf("attach to %q: %v", addresses, err)
 	}
 }

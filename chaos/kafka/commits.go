@@ -14,7 +14,6 @@ func (l *link) commit(q *request, message *kmsg.OffsetCommitRequest) ([]byte, er
 	if err := q.decode(); err != nil {
 		return nil, err
 	}
-	l.broker.remember(l.broker.groups, message.Group)
 	answer := Pass
 	if l.options.OnCommit != nil {
 		for _, t := range message.Topics {

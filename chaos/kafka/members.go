@@ -15,7 +15,6 @@ func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) 
 		return nil, err
 	}
 	m := member{message.Group, message.MemberID} // the id is empty at the first join
-	l.broker.remember(l.broker.groups, m.group)
 	l.broker.noteSubscription(message)
 	l.expiring.Lock()
 	l.mu.Lock()

@@ -38,7 +38,6 @@ func (b *Broker) Committed(ctx context.Context, group, topic string) (map[int32]
 
 // Commit sets offsets of a group that has no members. A group with members refuses this.
 func (b *Broker) Commit(ctx context.Context, group, topic string, offsets map[int32]int64) error {
-	b.remember(b.groups, group)
 	var wanted kadm.Offsets
 	for partition, offset := range offsets {
 		wanted.AddOffset(topic, partition, offset, -1)

@@ -30,7 +30,6 @@ func (l *link) produce(q *request, message *kmsg.ProduceRequest) (reply []byte, 
 		return nil, err
 	}
 	for _, t := range message.Topics {
-		l.broker.remember(l.broker.topics, l.topicName(t.Topic, t.TopicID))
 		l.broker.withTraffic(l.topicName(t.Topic, t.TopicID), func(t *traffic) {
 			t.isWritten = true
 			t.lacksAcks = t.lacksAcks || message.Acks != allAcks

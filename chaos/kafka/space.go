@@ -35,7 +35,7 @@ type space struct {
 	failure error
 }
 
-// Borrow uses a real cluster as [Attach] does, but keeps the Broker and its connections away from all that the cluster holds.
+// Borrow uses a real cluster without TLS and without a login. It keeps the Broker and its connections away from all that the cluster holds.
 //
 // Clients see an empty cluster: their topics, groups and transactional ids get a random prefix on the way. Names that begin with
 // the returned prefix stay as they are. If a client names a topic of the cluster, it gets an empty copy. A request that could

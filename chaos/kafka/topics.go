@@ -36,7 +36,6 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) e
 	if err = errors.Join(err, made.Err); err != nil {
 		return fmt.Errorf("kafka: create topic %q: %w", name, err)
 	}
-	b.remember(b.topics, name)
 	for p := 1; p < partitions && b.cluster != nil; p++ {
 		if err := b.cluster.MoveTopicPartition(name, int32(p), b.cluster.LeaderFor(name, 0)); err != nil {
 			return fmt.Errorf("kafka: create topic %q: %w", name, err)
@@ -83,8 +82,7 @@ func (b *Broker) SkipTo(ctx context.Context, topic string, partition int32, offs
 	return nil
 }
 
-// Topics lists the topics of this test, also those that a consumer has made, such as a retry topic. After [Attach],
-// older topics are left out unless a consumer wrote to them.
+// Topics lists the topics of this test, also those that a consumer has made, such as a retry topic.
 func (b *Broker) Topics(ctx context.Context) ([]string, error) {
 	if err := b.space.failed(); err != nil {
 		return nil, err
@@ -93,9 +91,7 @@ func (b *Broker) Topics(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kafka: list the topics: %w", err)
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.DeleteFunc(listed.Names(), func(name string) bool { return b.topicsBefore[name] && !b.topics[name] }), nil
+	return listed.Names(), nil
 }
 
 // readsWithin is far above what reading a topic of a test takes.
@@ -186,11 +182,4 @@ func recordOf(r *kgo.Record) Record {
 		record.Headers = append(record.Headers, Header{Key: h.Key, Value: h.Value})
 	}
 	return record
-}
-
-// remember notes in one of the Broker's sets that this test uses a topic or group.
-func (b *Broker) remember(names map[string]bool, name string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	names[name] = true
 }

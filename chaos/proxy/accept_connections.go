@@ -91,10 +91,8 @@ type Proxy struct {
 	generation  int // how often all connections were ended
 	accepted    int // connections so far
 	requests    int // requests so far
-	batches     int // requests with several commands
-	cuts        int // places at which one of them could be cut between two commands
+	cuts        int // places at which a request with several commands could be cut between two
 	armed       *ArmedFault
-	holding     *HeldRequest
 	network     *BrokenNetwork // nil: the network is fine
 	connections map[*connection]struct{}
 	protocols   []string // how connections were read, each way once

@@ -55,7 +55,6 @@ func (c *connection) copyRequests(input <-chan []byte) {
 			out, readAhead = c.waitAtGate(input)
 		}
 		c.callGate()
-		c.waitWhileHeld()
 		c.requests.send(out.bytes)
 		if out.last {
 			break

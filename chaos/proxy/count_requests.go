@@ -50,7 +50,6 @@ type connection struct {
 	counted  bool // a request was counted or has reached the gate, and its reply is still to come
 	unhit    bool // the last bytes of the client were a request, and no network fault has hit it or its reply
 	fault    *ArmedFault
-	holding  *HeldRequest
 	finished bool // nothing more of the client is forwarded
 
 	begun      chan struct{} // closed at the answer to a lone BEGIN; nil: none is under way
@@ -250,14 +249,10 @@ func (c *connection) countRequest() {
 	p, b := c.proxy, &c.held
 	p.requests++
 	if b.commands > 1 {
-		p.batches++
 		p.cuts += max(1, len(b.cuts)-1)
 	}
 	if b.executesAfter == 0 {
 		b.executesAfter, b.name = len(b.Bytes), cmp.Or(b.partialName, "a large request")
-	}
-	if h := p.holding; h != nil && h.target == p.requests {
-		c.holding, p.holding = h, nil
 	}
 	c.attachPostponed()
 	if a := p.armed; a != nil && a.target == p.requests {

@@ -222,7 +222,6 @@ func (c *connection) endGated(answered bool) {
 		r.decided = true
 		c.counted = false
 		c.finished = true
-		c.holding = nil
 		r.decision <- forwarding{bytes: c.unlock(), last: true}
 	}
 	c.gated = nil

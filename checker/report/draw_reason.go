@@ -48,7 +48,7 @@ func (r *Reason) drawCalls(history string) (picture, facts string) {
 	v := &tell.StoreViolation{
 		Invariant:      r.Invariant,
 		Operations:     r.Operations,
-		WrongOperation: r.wrongOperation(),
+		WrongOperation: r.WrongOperation,
 		ShownBy:        r.ShownBy,
 		Wrong:          r.Wrong,
 		Sentence:       r.Sentence,

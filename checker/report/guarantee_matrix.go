@@ -31,15 +31,6 @@ type MatrixCell struct {
 	// Unavoidable counts the extra external effects that no store could have prevented, because the message was not DONE yet
 	// when their worker got its claim.
 	Unavoidable int `json:"unavoidable_repeats,omitempty"`
-
-	// Deprecated: Use EffectMode.
-	Style string `json:"-"`
-	// Deprecated: Use FaultClass.
-	Class string `json:"-"`
-	// Deprecated: Use Guaranteed.
-	Promised bool `json:"-"`
-	// Deprecated: Use Faults.
-	Troubles int `json:"-"`
 }
 
 // Add adds the counts of another cell with the same effect mode and fault class.
@@ -47,7 +38,6 @@ func (c *MatrixCell) Add(d MatrixCell) {
 	c.Plans += d.Plans
 	c.Messages += d.Messages
 	c.Faults += d.Faults
-	c.Troubles += d.Troubles
 	c.Lost += d.Lost
 	c.Dead += d.Dead
 	c.Once += d.Once
@@ -77,7 +67,7 @@ func (c *MatrixCell) Verdict() string {
 	}
 	once := c.Messages - c.Dead
 	text := fmt.Sprintf("%d of %d once", once, c.Messages)
-	if c.withoutDeprecated().Guaranteed && once >= EnoughMessages {
+	if c.Guaranteed && once >= EnoughMessages {
 		text = fmt.Sprintf("exactly once, %d", once)
 	}
 	if c.Dead > 0 {
@@ -101,7 +91,7 @@ func (m Matrix) String() string {
 	var styles, classes []string
 	cells := map[[2]string]*MatrixCell{}
 	for i := range m {
-		c := m[i].withoutDeprecated()
+		c := m[i]
 		if cells[[2]string{c.EffectMode, c.FaultClass}] == nil {
 			cells[[2]string{c.EffectMode, c.FaultClass}] = &c
 		}

@@ -127,13 +127,6 @@ type Report struct {
 	// Kept is the file in the package's testdata that holds the plan, so that each run of the test begins with it.
 	Kept  string   `json:"kept,omitempty"`
 	Files []string `json:"files,omitempty"`
-
-	// Deprecated: Use HandWritten.
-	Named []string `json:"-"`
-	// Deprecated: Use MissedSituations.
-	Missed []string `json:"-"`
-	// Deprecated: Use Unchecked.
-	NotPromised []UncheckedInvariant `json:"-"`
 }
 
 // Reason is one violated invariant, with the message and the operations that show it.
@@ -178,9 +171,6 @@ type Reason struct {
 	// SourceCode and CallerCode are the texts of those two lines, with secrets masked. They may be empty.
 	SourceCode string `json:"source_code,omitempty"`
 	CallerCode string `json:"caller_code,omitempty"`
-
-	// Deprecated: Use WrongOperation.
-	Guilty int `json:"-"`
 }
 
 // UncheckedInvariant is one invariant that was not checked.
@@ -239,13 +229,6 @@ type Counts struct {
 	// ChaosFaults counts the faults that fired in a store's chaos tier. Unlike Faults, it includes those between two calls, such
 	// as a lost acknowledgement.
 	ChaosFaults int `json:"chaos_faults,omitempty"`
-
-	// Deprecated: Use ConcurrentKeys.
-	Porcupine int `json:"-"`
-	// Deprecated: Use CompletedByOthers.
-	ByKey int `json:"-"`
-	// Deprecated: Use AcceptedFromOthers.
-	ByKeyAccepted int `json:"-"`
 }
 
 // Add adds the counts of another run.
@@ -269,7 +252,6 @@ func (c *Counts) Add(d Counts) {
 	c.Unavoidable += d.Unavoidable
 	c.Dropped += d.Dropped
 	c.ChaosFaults += d.ChaosFaults
-	c.addDeprecated(d)
 }
 
 // Effects counts messages by how often their effect was written: never, once, or more than once.

@@ -47,7 +47,7 @@ func TestTwoGrantsAmongManyCalls(t *testing.T) {
 }
 
 func TestTwoGrantsAgreeWithPorcupine(t *testing.T) {
-	whole, found := checker.Judge{Porcupine: true}, 0
+	whole, found := checker.Judge{CheckTwice: true}, 0
 	for seed := range historyCount(3000) {
 		h := simulate(seed, 10+int(seed%20), false)
 		if stores.HasTwoGrants(h) {

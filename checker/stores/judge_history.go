@@ -21,8 +21,6 @@ type Judge struct {
 	// CheckTwice makes the Judge check keys without overlapping operations twice: in one pass, and with the porcupine
 	// library. If the results differ, the history is undecided.
 	CheckTwice bool
-	// Deprecated: Use CheckTwice.
-	Porcupine bool
 	// ByKey also counts the effects of each key.
 	ByKey bool
 	// Together are messages of which one was violated only because of the calls for the others. Its reason lists the calls
@@ -55,11 +53,6 @@ type Judgement struct {
 	Excused map[model.Key][]model.Risk
 	// WrongAnswers has the number of the first wrong answer for each message with one. Reason explains only the earliest.
 	WrongAnswers map[model.Key]int
-
-	// Deprecated: Use Situations.
-	Marks model.Situations
-	// Deprecated: Use FaultPlaces.
-	Met []report.FaultPlace
 }
 
 // keyGroup holds the operations of one key.
@@ -127,7 +120,6 @@ func (j *Judge) Judge(h *model.History) Judgement {
 	if out.Verdict == report.Pass {
 		out.Excused = j.excused(rules)
 	}
-	out.fillDeprecated()
 	return out
 }
 
@@ -154,7 +146,6 @@ func isOutOfConnections(text string) bool {
 
 // Report turns a judgement into a report.
 func (j *Judge) Report(h *model.History, of Judgement) report.Report {
-	of = of.withoutDeprecated()
 	r := report.Report{
 		Schema: report.Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
 		Verdict: of.Verdict, Limit: of.Limit, Counts: of.Counts, Effects: of.Effects,
@@ -176,7 +167,6 @@ func (j *Judge) Report(h *model.History, of Judgement) report.Report {
 		r.Reasons = j.furtherReasons(h, of.Reason)
 		r.History = h.Print()
 	}
-	r.FillDeprecated()
 	return r
 }
 
@@ -307,13 +297,13 @@ func (j *Judge) explainKey(rules *model.Rules, g *keyGroup, counts *pruneCounts,
 	if g.overlaps {
 		out.Counts.ConcurrentKeys++
 		counts.addUncertain(g)
-		if !j.CheckTwice && !j.Porcupine && j.fitsOrderOfCalls(rules, g, out) {
+		if !j.CheckTwice && j.fitsOrderOfCalls(rules, g, out) {
 			return nil, ""
 		}
 		return j.checkConcurrent(rules, g, out)
 	}
 	f := j.sequential.check(rules, g, counts, out)
-	if !j.CheckTwice && !j.Porcupine {
+	if !j.CheckTwice {
 		return f, ""
 	}
 	out.Counts.ConcurrentKeys++

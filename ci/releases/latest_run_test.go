@@ -49,20 +49,15 @@ func TestLatestRunIsAtItsOldPath(t *testing.T) {
 	}
 	exploreInto(t, out, "my store/after its parent", "my_store/after_its_parent", 3)
 	exploreInto(t, out, "shop/before its parent", "shop/before_its_parent", 4)
-	exploreInto(t, out, "shop", "shop", 5)
-	exploreInto(t, out, "github.com", "github.com", 6) // the runs are below this folder, too
 
 	uploaded := filepath.Join(t.TempDir(), "runs") // an upload replaces links by copies
 	if text, err := exec.CommandContext(t.Context(), "cp", "-RL", out, uploaded).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	mixed := filepath.Join(out, "shop", "plan.txt") // two runs at once can leave links to the files of both
-	must(t, os.Remove(mixed))
-	must(t, os.Symlink("../my_store/history.txt", mixed))
 	must(t, os.WriteFile(filepath.Join(uploaded, "my_store", "plan.txt"), []byte("of another upload"), 0o644))
 	gate := buildGate(t)
 	for _, folders := range [][]string{{out}, {uploaded}, {filepath.Join(out, "my_store"), out}} {
-		if summary, _ := exec.CommandContext(t.Context(), gate, folders...).Output(); !strings.Contains(string(summary), "6 reports read; 6 violated. Exit") {
+		if summary, _ := exec.CommandContext(t.Context(), gate, folders...).Output(); !strings.Contains(string(summary), "4 reports read; 4 violated. Exit") {
 			t.Errorf("gate %s:\n%s", folders, summary)
 		}
 	}

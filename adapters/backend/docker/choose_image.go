@@ -43,9 +43,8 @@ func prefixProperty() string {
 
 // chooseImage runs the search of the arguments on this engine.
 func (e *engine) chooseImage(ctx context.Context, a arguments, notify func(dockerprotocol.Reply)) (image, whyMissing string, err error) {
-	search := servers.ImageSearch{Images: a.images, Former: a.former, MayPull: a.pull, Mirror: a.mirror}
-	warn := func(text string) { notify(dockerprotocol.Reply{Warning: text}) }
-	return search.Choose(ctx, imageStore{e, notify}, warn)
+	search := servers.ImageSearch{Images: a.images, MayPull: a.pull, Mirror: a.mirror}
+	return search.Choose(ctx, imageStore{e, notify})
 }
 
 // imageStore is a [servers.ImageStore] that needs no docker command.

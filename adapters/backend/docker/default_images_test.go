@@ -34,19 +34,3 @@ func TestDefaultImagesNameTheSeriesOfTheLocalOne(t *testing.T) {
 		})
 	}
 }
-
-func TestFormerDefaultIsTheLastResort(t *testing.T) {
-	testlevel.Long(t, "it needs Docker and the local image")
-	e, _ := localEngine(t)
-	const absent = "effectonce/absent"
-	for _, c := range []struct{ images, former, image, lacking string }{
-		{absent, localImage, localImage, ""},
-		{localImage, absent, localImage, ""},
-		{absent, absent + ":old", "", "the Docker engine has no image " + absent + ", and pulls are off"},
-	} {
-		image, lacking, err := e.chooseImage(t.Context(), arguments{images: []string{c.images}, former: []string{c.former}}, nil)
-		if image != c.image || lacking != c.lacking || err != nil {
-			t.Errorf("%+v: got %q, lacking %q, %v", c, image, lacking, err)
-		}
-	}
-}

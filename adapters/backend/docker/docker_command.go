@@ -1,10 +1,10 @@
 // Command docker runs one server in a container, and kills, restarts, pauses or resumes it on command. Package backend
 // starts it with go run. Package dockerprotocol describes the messages between the two.
 //
-//	docker [-fsync] [-pull] -images NAME,NAME [-former NAME] postgres|redis|mariadb|rabbitmq
+//	docker [-fsync] [-pull] -images NAME,NAME postgres|redis|mariadb|rabbitmq
 //
-// It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first. The last resort is the image of
-// -former. Each name gets the prefix of a mirror, if testcontainers is configured with one.
+// It uses the first of these images that the Docker engine has. If it has none, -pull pulls the first.
+// Each name gets the prefix of a mirror, if testcontainers is configured with one.
 // If the engine is on this machine, the container's port is published on loopback only.
 //
 // At the end of standard input, which is also the end of the parent process, it removes the container and its volumes. If
@@ -65,7 +65,6 @@ type arguments struct {
 	fsync  bool
 	pull   bool
 	images []string
-	former []string
 	server string
 	mirror servers.Mirror
 }
@@ -76,10 +75,6 @@ func parseArguments(args []string) (arguments, error) {
 	flags.BoolVar(&a.fsync, "fsync", false, "write through to the disk")
 	flags.BoolVar(&a.pull, "pull", false, "pull the first image if the engine has none")
 	images := flags.String("images", "", "the images to take, the first that is there; separated by commas")
-	flags.Func("former", "an image to take if none of those can be had", func(image string) error {
-		a.former = append(a.former, image)
-		return nil
-	})
 	if err := flags.Parse(args); err != nil {
 		return arguments{}, fmt.Errorf("docker: %w", err)
 	}

@@ -21,14 +21,8 @@ func Open(ctx context.Context, o Options) (*server.Server, error) {
 	return server.Opener{Name: server.NameMariaDB, Connect: connect, Start: start}.Open(ctx, o)
 }
 
-// Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
-func Share() *server.Shared { return server.Share(Open) }
-
-// Pool returns servers for tests that run at the same time.
-func Pool() *server.Pool { return server.NewPool(Open) }
-
-// PoolWithTLS returns a function like [Pool]. tlsOf returns the TLS settings of a DSN, or nil. Only the
-// driver knows those of mysql.RegisterTLSConfig, and this package does not import it.
+// PoolWithTLS returns a function that gives servers to tests that run at the same time. tlsOf returns the TLS settings of a DSN,
+// or nil. Only the driver knows those of mysql.RegisterTLSConfig, and this package does not import it.
 func PoolWithTLS(tlsOf func(dsn string) *tls.Config) func() *server.Pool {
 	connect := func(ctx context.Context, dsn string) (*server.Server, error) {
 		return connectWith(ctx, mysqlDriver, dsn, tlsOf(dsn))

@@ -21,9 +21,6 @@ func newOpener(settings ...string) server.Opener {
 	return server.Opener{Name: server.NamePostgres, Connect: connect, Start: start, Settings: settings, DSNSuffix: environmentOverrides}
 }
 
-// Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
-func Share() *server.Shared { return server.Share(Open) }
-
 // Pool returns the servers of package pgtest. A private one runs without autovacuum, which would take locks and change query plans
 // in the middle of a test.
 func Pool() *server.Pool {

@@ -21,9 +21,6 @@ func startAlone(ctx context.Context, o Options) (*server.Server, error) {
 	return start(ctx, o, "")
 }
 
-// Share returns one server for many tests. The first test that needs it starts it, with the options of the environment.
-func Share() *server.Shared { return server.Share(Open) }
-
 // Pool returns the servers of package redistest.
 func Pool() *server.Pool {
 	settings := []string{"databases=256"}

@@ -24,8 +24,7 @@ const (
 type option struct {
 	name      string
 	isSet     bool
-	of        []plan.Tier // the entries on which it has an effect
-	ignoredBy []plan.Tier // entries that accept it with a note, because an earlier release accepted it; all others refuse it
+	of        []plan.Tier // the entries on which it has an effect; all others refuse it
 	hint      string      // is appended to a refusal
 	gap       string      // what a pass has not checked if the option is not set
 	gapIsMoot bool        // other options make that gap irrelevant
@@ -40,7 +39,7 @@ func (c *Config) options(entry plan.Tier) []option {
 		{name: "Require", isSet: len(c.Require) > 0, of: of(store), hint: "it names optional interfaces"},
 		{name: "Workers(Processes)", isSet: c.Workers == Processes, of: of(store),
 			hint: "the workers are always goroutines, so check EFFECTONCE_WORKERS, too"},
-		{name: "HandlerLease", isSet: c.LeaseIsKnown, of: of(handler, loop, relay), ignoredBy: of(store)},
+		{name: "HandlerLease", isSet: c.LeaseIsKnown, of: of(handler, loop, relay)},
 		{name: "IDs", isSet: c.MessageID != nil, of: of(handler, loop, relay)},
 		{name: "Body", isSet: c.MessageBody != nil, of: consumers},
 		{name: "OnlyFirstChanges", isSet: len(c.OnlyFirstChanges) > 0, of: consumers},
@@ -61,7 +60,7 @@ func (c *Config) options(entry plan.Tier) []option {
 			gap: "that a heartbeat keeps the claim during slow work"},
 		{name: "ResendsEvents", isSet: c.ResendsEvents, of: consumers, gapIsMoot: c.MayRepeat || c.Events != nil,
 			gap: "an event that comes again under a new id"},
-		{name: "AtLeastOnce", isSet: c.MayRepeat, of: consumers, ignoredBy: of(relay)},
+		{name: "AtLeastOnce", isSet: c.MayRepeat, of: consumers},
 		{name: "InOrder", isSet: c.KeepsOrder && c.Events == nil, of: of(loop, relay), gap: "the order of events with the same key"},
 		{name: "RecoversWithin", isSet: c.Loop.Recovery > 0, of: of(handler, loop, relay)},
 		{name: "Outlasts", isSet: c.Loop.Outlasts > 0, of: of(relay)},
@@ -85,7 +84,7 @@ func entryNames(entries ...plan.Tier) string {
 // CheckOptions refuses an option of another entry. Otherwise the user would believe that it works.
 func (c *Config) CheckOptions(entry plan.Tier) error {
 	for _, o := range c.options(entry) {
-		if !o.isSet || slices.Contains(o.of, entry) || slices.Contains(o.ignoredBy, entry) {
+		if !o.isSet || slices.Contains(o.of, entry) {
 			continue
 		}
 		hint := ""
@@ -135,16 +134,6 @@ func (c *Config) CheckScenesRun(entry plan.Tier) error {
 		return nil
 	}
 	return fmt.Errorf("the options Only and Without leave nothing to run; %s has two tiers: handwritten, its scenes, and concurrent, its random plans", entryNames(entry))
-}
-
-// IdleOptions returns a note for each option that is set and has no effect on an entry.
-func (c *Config) IdleOptions(entry plan.Tier) (notes []string) {
-	for _, o := range c.options(entry) {
-		if o.isSet && !slices.Contains(o.of, entry) {
-			notes = append(notes, fmt.Sprintf("the option %s has no effect on %s", o.name, entryNames(entry)))
-		}
-	}
-	return notes
 }
 
 // UnsetOption is an option that the test lacks, and what it would check.

@@ -9,28 +9,27 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-func TestOptionOfAnotherEntryIsRefusedOrNoted(t *testing.T) {
+func TestOptionOfAnotherEntryIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		config  Config
 		entry   plan.Tier
 		refusal string
-		notes   int
 	}{
-		{Config{Classes: []plan.FaultClass{plan.ClassRequest}}, handler, "Classes is for a store, and this test is of a handler; choose tiers with Only", 1},
-		{Config{Require: []string{"Fencer"}}, loop, "optional interfaces", 1},
-		{Config{Workers: Processes}, relay, "always goroutines", 1},
-		{Config{Workers: Processes}, store, "", 0},
-		{Config{KeepsOrder: true}, handler, "InOrder is for a consume loop or a relay", 1},
-		{Config{KeepsOrder: true}, relay, "", 0},
-		{Config{SharedHandler: true}, loop, "SharedHandler is for a handler", 1},
-		{Config{RenewsClaims: true}, store, "this test is of a store", 1},
-		{Config{Loop: LoopDemands{SkipsPoison: true}}, relay, "SkipsPoison", 1},
-		{Config{LeaseIsKnown: true}, store, "", 1},
-		{Config{MayRepeat: true}, relay, "", 1},
+		{Config{Classes: []plan.FaultClass{plan.ClassRequest}}, handler, "Classes is for a store, and this test is of a handler; choose tiers with Only"},
+		{Config{Require: []string{"Fencer"}}, loop, "optional interfaces"},
+		{Config{Workers: Processes}, relay, "always goroutines"},
+		{Config{Workers: Processes}, store, ""},
+		{Config{KeepsOrder: true}, handler, "InOrder is for a consume loop or a relay"},
+		{Config{KeepsOrder: true}, relay, ""},
+		{Config{SharedHandler: true}, loop, "SharedHandler is for a handler"},
+		{Config{RenewsClaims: true}, store, "this test is of a store"},
+		{Config{Loop: LoopDemands{SkipsPoison: true}}, relay, "SkipsPoison"},
+		{Config{LeaseIsKnown: true}, store, "HandlerLease"},
+		{Config{MayRepeat: true}, relay, "AtLeastOnce"},
 	} {
-		err, notes := c.config.CheckOptions(c.entry), c.config.IdleOptions(c.entry)
-		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) || len(notes) != c.notes {
-			t.Errorf("%s: %v, notes %q; want %q and %d notes", entryNames(c.entry), err, notes, c.refusal, c.notes)
+		err := c.config.CheckOptions(c.entry)
+		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%s: %v, want %q", entryNames(c.entry), err, c.refusal)
 		}
 	}
 }

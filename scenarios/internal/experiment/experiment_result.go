@@ -57,10 +57,6 @@ type Row struct {
 	plan *plan.Plan
 	ran  *run.Result // kept only if something is wrong, because a history of 20,000 messages is large
 
-	// Deprecated: Use EffectMode.
-	Style plan.EffectMode `json:"-"`
-	// Deprecated: Use ExactlyOnce.
-	Right bool `json:"-"`
 }
 
 // sortIntoTables puts the rows into their tables.

@@ -124,5 +124,4 @@ func (r *Row) countEffects(h *model.History) {
 	messages := len(r.plan.Keys)
 	r.Lost = messages - len(effects)
 	r.ExactlyOnce = r.Duplicated == 0 && r.Lost == 0 && r.Balance == int64(messages)
-	r.fillDeprecated()
 }

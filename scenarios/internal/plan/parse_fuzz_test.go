@@ -42,7 +42,7 @@ func FuzzParse(f *testing.F) {
 		}
 		plan.WithoutUnusedKeysAndWorkers(p)
 		plan.WithSimpleKeys(p)
-		plan.Join([]*plan.Plan{p, p.WithDeliveryNumbers()})
+		plan.JoinPruningBefore([]*plan.Plan{p, p.WithDeliveryNumbers()}, func(*plan.Plan) bool { return true })
 		plan.JoinClockSteps(slices.Clone(p.Steps))
 	})
 }

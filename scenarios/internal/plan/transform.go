@@ -20,13 +20,8 @@ func With(p *Plan, steps []Step) *Plan {
 	return &Plan{Tier: p.Tier, Zones: p.Zones, Keys: p.Keys, Steps: steps, Chaos: p.Chaos}
 }
 
-// Join makes one plan of several that ran one after the other in one namespace. Between two plans it resets the clocks
-// and prunes.
-func Join(plans []*Plan) *Plan {
-	return JoinPruningBefore(plans, func(*Plan) bool { return true })
-}
-
-// JoinPruningBefore is [Join], but the DONE records stay unless the next plan needs a clean-up.
+// JoinPruningBefore makes one plan of several that ran one after the other in one namespace. Between two plans it resets the
+// clocks, and prunes if the next plan needs a clean-up.
 func JoinPruningBefore(plans []*Plan, needsCleanUp func(next *Plan) bool) *Plan {
 	all := &Plan{Tier: Stepped}
 	for i, p := range plans {

@@ -44,14 +44,13 @@ type ImageStore interface {
 // ImageSearch says which images can run a server.
 type ImageSearch struct {
 	Images  []string // the preferred one first
-	Former  []string // the defaults of earlier releases
 	MayPull bool
 	Mirror  Mirror
 }
 
-// Choose takes the first image that the engine has. If it has none, Choose pulls the preferred one, and falls back to a
-// former default. If that is missing too, whyMissing is the reason for the user.
-func (s ImageSearch) Choose(ctx context.Context, store ImageStore, warn func(string)) (image, whyMissing string, err error) {
+// Choose takes the first image that the engine has. If it has none, Choose pulls the preferred one. If that fails,
+// whyMissing is the reason for the user.
+func (s ImageSearch) Choose(ctx context.Context, store ImageStore) (image, whyMissing string, err error) {
 	names := s.Mirror.localNames(s.Images)
 	image, err = firstImage(ctx, store, names)
 	if image != "" || err != nil {
@@ -65,17 +64,7 @@ func (s ImageSearch) Choose(ctx context.Context, store ImageStore, warn func(str
 		}
 		whyMissing = fmt.Sprintf("the pull of %s failed: %v", names[0], err)
 	}
-	image, err = firstImage(ctx, store, s.Mirror.localNames(s.Former))
-	if err != nil {
-		return "", "", err
-	}
-	if image == "" {
-		return "", whyMissing, ctx.Err() // a cancelled pull proves nothing about the image
-	}
-	if s.MayPull {
-		warn(whyMissing + "; the test runs on " + image)
-	}
-	return image, "", nil
+	return "", whyMissing, ctx.Err() // a cancelled pull proves nothing about the image
 }
 
 // firstImage returns the first of the images that the engine has, or "".
@@ -95,9 +84,6 @@ func firstImage(ctx context.Context, store ImageStore, images []string) (string,
 // flags passes the search on to the child process, which reads the mirror itself.
 func (s ImageSearch) flags() []string {
 	flags := []string{"-images", strings.Join(s.Images, ",")}
-	for _, image := range s.Former {
-		flags = append(flags, "-former", image)
-	}
 	if s.MayPull {
 		flags = append(flags, "-pull")
 	}

@@ -138,7 +138,7 @@ func prepareImage(ctx context.Context, o Options, name, kit string, steps *progr
 		return search, nil
 	}
 	search.Mirror = settings.mirror()
-	image, whyMissing, err := search.Choose(ctx, dockerCLI{steps}, warn)
+	image, whyMissing, err := search.Choose(ctx, dockerCLI{steps})
 	if err != nil {
 		return ImageSearch{}, &containerError{name, err}
 	}

@@ -6,18 +6,17 @@ const localImage = "effectonce/servers"
 // imageDefaults says which image runs a server if the user names none.
 type imageDefaults struct {
 	pinned   string // the major version that localImage has, because the kit's own tests run on that
-	former   string // the default of earlier releases, which a machine without a registry may still hold
 	variable string // the environment variable that names another image
 }
 
 func imageDefaultsOf(name string) imageDefaults {
 	switch name {
 	case NameRedis:
-		return imageDefaults{pinned: "redis:8.2", former: "redis:8", variable: EnvRedisImage}
+		return imageDefaults{pinned: "redis:8.2", variable: EnvRedisImage}
 	case NameMariaDB:
-		return imageDefaults{pinned: "mariadb:11.8", former: "mariadb:11", variable: EnvMariaDBImage}
+		return imageDefaults{pinned: "mariadb:11.8", variable: EnvMariaDBImage}
 	case NameRabbitMQ:
-		return imageDefaults{pinned: "rabbitmq:4.0", former: "rabbitmq:3.13", variable: EnvRabbitMQImage}
+		return imageDefaults{pinned: "rabbitmq:4.0", variable: EnvRabbitMQImage}
 	}
 	return imageDefaults{pinned: "postgres:17", variable: EnvPostgresImage}
 }
@@ -27,12 +26,7 @@ func (o Options) images(name string) ImageSearch {
 	if named := o.namedImage(name); named != "" {
 		return ImageSearch{Images: []string{named}}
 	}
-	defaults := imageDefaultsOf(name)
-	search := ImageSearch{Images: []string{defaults.pinned, localImage}}
-	if defaults.former != "" {
-		search.Former = []string{defaults.former}
-	}
-	return search
+	return ImageSearch{Images: []string{DefaultImage(name), localImage}}
 }
 
 // namedImage returns the image that the user has named for a server, or "".

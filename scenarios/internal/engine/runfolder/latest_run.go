@@ -8,7 +8,7 @@ import (
 	"regexp"
 )
 
-// shortcutOf returns OUT/TEST, where the first release left the files of a test. It is empty if the name leads out of the folder.
+// shortcutOf returns OUT/TEST, which leads to the latest run of a test. It is empty if the name leads out of the folder.
 func shortcutOf(out, test string) string {
 	name := filepath.Clean(regexp.MustCompile(`[^-./0-9A-Za-z]`).ReplaceAllString(test, "_"))
 	if !filepath.IsLocal(name) || name == "." {
@@ -18,7 +18,7 @@ func shortcutOf(out, test string) string {
 }
 
 // link makes the shortcut lead to this run. It links the whole folder, because a search for reports does not follow such a link,
-// and so finds each run once. If the shortcut is a folder, for example of subtests, it links each file.
+// and so finds each run once. A folder of that name, for example of subtests, stays.
 //
 // Errors are ignored, because the run is complete without a link, and some file systems have none.
 func (f *Folder) link() {
@@ -28,22 +28,7 @@ func (f *Folder) link() {
 	if err := os.MkdirAll(filepath.Dir(f.shortcut), 0o755); err != nil {
 		return
 	}
-	if info, err := os.Lstat(f.shortcut); err != nil || !info.IsDir() {
-		replaceLink(f.shortcut, f.Path)
-		return
-	}
-	if isTaken(filepath.Join(f.shortcut, "report.json")) {
-		return // the folder holds a real report, and links beside it would belong to another run
-	}
-	for _, name := range []string{"plan.txt", "history.txt", "distinct-plans.bin", "report.json"} {
-		path := filepath.Join(f.shortcut, name)
-		file := filepath.Join(f.Path, name)
-		if _, err := os.Stat(file); err == nil {
-			replaceLink(path, file)
-		} else if !isTaken(path) {
-			_ = os.Remove(path) // this link leads to an earlier run
-		}
-	}
+	replaceLink(f.shortcut, f.Path)
 }
 
 // replaceLink makes path a link to target, unless a file or a folder is there. The link is relative, so that the folders may be

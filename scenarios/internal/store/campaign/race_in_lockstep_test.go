@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
@@ -52,20 +51,20 @@ func (s *slots) put(k model.Key, to slot) {
 	s.byKey[k] = to
 }
 
-func (s *slots) Begin(_ context.Context, consumer, id string, now time.Time, lease time.Duration) (bool, error) {
+func (s *slots) Begin(_ context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
 	k, call := model.Key{Consumer: consumer, ID: id}, "first claim"
 	if _, exists := s.get(k); exists {
 		call = "takeover"
 	}
 	defer s.guard(call)()
 	if found, exists := s.get(k); exists && (found.done || now.Before(found.until)) {
-		return false, nil
+		return model.Record{}, false, nil
 	}
 	if s.yields {
 		runtime.Gosched()
 	}
 	s.put(k, slot{until: now.Add(lease), changed: now})
-	return true, nil
+	return model.Record{}, true, nil
 }
 
 func (s *slots) Complete(_ context.Context, consumer, id string, now time.Time) error {
@@ -98,7 +97,7 @@ func slotsHarness(unguarded string) scenarios.Harness {
 	return scenarios.Harness{
 		Name: "slots", Contract: model.Contract{NoRecord: true, CompletesByKey: "a write ends long before its lease"},
 		Open: scenarios.Shared(func() model.Store {
-			return adapters.FromBool(&slots{unguarded: unguarded, byKey: map[model.Key]slot{}})
+			return &slots{unguarded: unguarded, byKey: map[model.Key]slot{}}
 		}),
 	}
 }
@@ -127,7 +126,7 @@ func TestRaceOfRandomPlanIsShownInLockstep(t *testing.T) {
 	needTwoCores(t)
 	h := slotsHarness("")
 	h.Open = scenarios.Shared(func() model.Store {
-		return adapters.FromBool(&slots{unguarded: "first claim", yields: true, byKey: map[model.Key]slot{}})
+		return &slots{unguarded: "first claim", yields: true, byKey: map[model.Key]slot{}}
 	})
 	r := testharness.Explore(t, h, scenarios.Only(scenarios.Concurrent), scenarios.Plans(2000), scenarios.Budget(time.Minute))
 	if r.Verdict != checker.Violated || r.Lockstep != nil || !strings.Contains(r.Plan, "pace=lockstep") {

@@ -62,7 +62,6 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 			first = culprit
 		}
 	}
-	r.FillDeprecated()
 	return first
 }
 

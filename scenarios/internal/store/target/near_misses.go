@@ -58,7 +58,7 @@ func nearMiss(handle reflect.Value, wanted reflect.Type) string {
 		case onPointer:
 			return fmt.Sprintf("the method %s needs a pointer, but the harness returns a %v", want.Name, handle.Type())
 		case hiddenByFrom(handle, want.Name, wrapperDepth):
-			return fmt.Sprintf("adapters.From and FromBool hide the method %s", want.Name)
+			return fmt.Sprintf("adapters.From hides the method %s", want.Name)
 		default:
 			absent = want.Name
 		}
@@ -72,7 +72,7 @@ func nearMiss(handle reflect.Value, wanted reflect.Type) string {
 // wrapperDepth ends the search in a wrapper that embeds itself.
 const wrapperDepth = 8
 
-// hiddenByFrom looks through embedded fields for a store with this method inside adapters.From or adapters.FromBool.
+// hiddenByFrom looks through embedded fields for a store with this method inside adapters.From.
 func hiddenByFrom(v reflect.Value, method string, depth int) bool {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
@@ -85,8 +85,7 @@ func hiddenByFrom(v reflect.Value, method string, depth int) bool {
 		if !field.Anonymous {
 			continue
 		}
-		isWrappedStore := field.Name == "StoreWithOwnRecord" || field.Name == "StoreWithBool"
-		if isWrappedStore && inner.Kind() == reflect.Interface && !inner.IsNil() {
+		if field.Name == "StoreWithOwnRecord" && inner.Kind() == reflect.Interface && !inner.IsNil() {
 			if _, has := inner.Elem().Type().MethodByName(method); has {
 				return true
 			}

@@ -41,7 +41,7 @@ func TestMethodThatAlmostFitsGetsNote(t *testing.T) {
 		{byToken{}, "Fencer is not implemented: the method CompleteClaim is a func(context.Context, string, string, string) error, but must be"},
 		{onPointer{}, "Fencer is not implemented: the method CompleteClaim needs a pointer"},
 		{onlyBuries{}, "DeadLetterer is not implemented: there is a method Bury, but no Replay"},
-		{threeMethods{adapters.From(&onPointer{}, same)}, "Fencer is not implemented: adapters.From and FromBool hide the method CompleteClaim"},
+		{threeMethods{adapters.From(&onPointer{}, same)}, "Fencer is not implemented: adapters.From hides the method CompleteClaim"},
 	} {
 		of := target.Target{Harness: &adapters.Harness{Open: func(context.Context, adapters.Env) (model.Store, error) { return c.store, nil }}}
 		_, found, err := of.OpenHandle(t.Context(), adapters.Env{})

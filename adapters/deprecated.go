@@ -1,4 +1,0 @@
-package adapters
-
-// Deprecated: Use [StoreWithOwnRecord].
-type Own[R any] = StoreWithOwnRecord[R]
