@@ -20,9 +20,10 @@ import (
 
 // backgroundRuns is what the suite knows about runs in the background.
 type backgroundRuns struct {
-	probe      sync.Once
-	isPossible bool
-	told       sync.Once // the user, of the first long confirmation
+	probe       sync.Once
+	isPossible  bool
+	told        sync.Once // the user, of the first long confirmation
+	toldOfTurns sync.Once
 }
 
 func keyOf(scene playscenes.Scene, m mode) rig.RunKey {
@@ -111,9 +112,8 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*play
 		return nil, err
 	}
 	o.Scene = scene
-	if !s.workers.isOneProcess { // its state may be in variables of the package, which the start of another plan resets
-		o.MarkFaithful()
-	}
+	o.MarkFaithful()
+	o.MayBeDisturbed = s.workers.isOneProcess // its state may be in variables of the package, which the start of another plan resets
 	return o, nil
 }
 
@@ -140,13 +140,24 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 	if !errors.Is(err, rig.ErrMustWait) {
 		return o, err
 	}
-	if !waiting.IsDropped && s.canWaitInBackground(ctx) {
+	switch {
+	case waiting.IsDropped:
+	case s.canWaitInBackground(ctx):
 		s.startInBackground(ctx, scene, faithfully())
 		if scene.Otherwise != nil { // it would have to wait, too
 			s.startInBackground(ctx, *scene.Otherwise, faithfully())
 		}
+	case !s.leaseIsShort():
+		s.background.toldOfTurns.Do(s.sayThatWaitsAddUp)
 	}
 	return waiting, nil
+}
+
+func (s *suite) sayThatWaitsAddUp() {
+	if s.Config.Progress != nil {
+		s.Config.Progress(s.Name + ": dozens of plans have to wait for the lease one after the other, because they share connections, " +
+			"a lock or their data; give your code a lease of about one second in the test")
+	}
 }
 
 // BeginPause implements [playscenes.Pauser].

@@ -47,7 +47,7 @@ func (s *Series) confirm(ctx context.Context, first *Outcome, beside []Scene) (*
 func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 	s := c.series
 	e := s.evidenceOf(c.first)
-	if c.first.isFaithful && !e.needsHeartbeat { // the other plans may have delayed a heartbeat
+	if !s.needsRerun(c.first) {
 		c.replay = c.first
 		e.reruns = []rerun{{kind: alone, result: resultOf(c.first)}}
 	}

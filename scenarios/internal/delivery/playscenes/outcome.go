@@ -22,6 +22,8 @@ type Outcome struct {
 	IsWaiting bool
 	// IsDropped says that such a plan does not go on.
 	IsDropped bool
+	// MayBeDisturbed says that a run in the background may have shared a variable or a lock with other plans.
+	MayBeDisturbed bool
 	// Doubtful says that the plan may have passed only because the machine was slow.
 	Doubtful bool
 	// Missed says that the log does not show what the scene's title says.

@@ -170,10 +170,10 @@ func (s *Series) playUntilViolation(ctx context.Context, d *drawing) (*Outcome, 
 	} else if err != nil {
 		return nil, err
 	}
-	if at := slices.IndexFunc(pending, func(o Outcome) bool { return o.HasWaited() }); at >= 0 && !s.isGoingOn {
-		// Such a plan cannot shrink, and a scene that has waited beside it may show the same bug.
+	hasWaited := slices.ContainsFunc(pending, func(o Outcome) bool { return o.HasWaited() })
+	hasProof := slices.ContainsFunc(pending, func(o Outcome) bool { return o.IsProof() })
+	if hasWaited && !hasProof && !s.isGoingOn { // such a plan cannot shrink, and a scene beside it may show the same bug
 		if failed, err := s.playWaiting(ctx); failed != nil || err != nil {
-			s.furtherViolations = append(s.furtherViolations, &pending[at])
 			return failed, err
 		}
 	}

@@ -59,6 +59,12 @@ func (s *Series) startConfirmingPostponed(ctx context.Context) {
 	}
 }
 
+// needsRerun is false for a faithful run. But the first finding of a test has to be beyond the influence of other plans.
+func (s *Series) needsRerun(o *Outcome) bool {
+	needsHeartbeat := o.Log.Has(model.RenewsClaims) // which the other plans may have delayed
+	return !o.isFaithful || needsHeartbeat || (o.MayBeDisturbed && !s.isGoingOn)
+}
+
 // MarkFaithful notes that the run had new workers and new data, and has recorded the lines of code. So it needs no rerun alone.
 func (o *Outcome) MarkFaithful() {
 	o.isFaithful = true
@@ -97,15 +103,9 @@ func (s *Series) playWaiting(ctx context.Context) (*Outcome, error) {
 	if failed, err := s.awaitScenes(ctx, scenes); failed != nil || err != nil {
 		return failed, err
 	}
-	if s.isGoingOn || len(random) == 0 { // a red test gives its random plans no more than a budget
+	if s.isGoingOn { // a red test gives its random plans no more than a budget
 		return nil, nil
 	}
-
-	// The player may have put these off until the scenes had passed.
-	if failed, err := s.playScenes(ctx, [][]Scene{random}, WaitsInBackground); failed != nil || err != nil {
-		return failed, err
-	}
-	random, s.waiting = s.waiting, nil
 	return s.awaitScenes(ctx, random)
 }
 
@@ -131,6 +131,7 @@ func (s *Series) runPastSuspicion(ctx context.Context, stuck suspectedTimeout, f
 	ending := s.playRest(ctx)
 	if stuck.Log.Has(model.JobOverdue) && !stuck.fails(ctx) { // the queue is slow, so no plan so far has waited long enough
 		s.removeFindings(func(f finding) bool { return f.postponed != nil && !f.postponed.IsProof() })
+		_, _ = s.PlayPatiently(ctx, stuck.Outcome) // the player learns that; the scene runs again, and reports any error
 	}
 	s.confirmPostponed(ctx)
 	if len(s.confirmedFindings()) > 0 {

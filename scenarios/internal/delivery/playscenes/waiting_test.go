@@ -68,3 +68,15 @@ func TestScenesRunWhileStuckMessageIsAwaited(t *testing.T) {
 		}
 	}
 }
+
+func TestDisturbedRunCountsOnlyForFurtherRows(t *testing.T) {
+	o := violating(model.AtMostOneEffect)
+	o.MarkFaithful()
+	if new(Series).needsRerun(&o) {
+		t.Error("a faithful run has to run again")
+	}
+	o.MayBeDisturbed = true
+	if !new(Series).needsRerun(&o) || (&Series{isGoingOn: true}).needsRerun(&o) {
+		t.Error("want a rerun for the first finding, and none for a further one")
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -56,8 +57,9 @@ type LanePlay func(context.Context, *Lane) (*playscenes.Outcome, error)
 
 // Task is a plan in the background.
 type Task struct {
-	cancel context.CancelFunc
-	done   chan struct{}
+	cancel  context.CancelFunc
+	done    chan struct{}
+	hasRoom atomic.Bool
 
 	outcome *playscenes.Outcome
 	fails   bool // the series may take the verdict of the outcome back
@@ -66,10 +68,11 @@ type Task struct {
 
 // InBackground starts a plan in a new lane. The plan outlives ctx, and ends with the test at the latest.
 func (r *Rig) InBackground(ctx context.Context, play LanePlay) *Task {
-	return r.startTask(ctx, func(ctx context.Context) (*playscenes.Outcome, error) { return r.withRoom(ctx, play) })
+	return r.startAfter(ctx, nil, play)
 }
 
-func (r *Rig) startTask(ctx context.Context, run func(context.Context) (*playscenes.Outcome, error)) *Task {
+// startAfter is [Rig.InBackground] for a plan that needs the success of a probe, unless that is nil.
+func (r *Rig) startAfter(ctx context.Context, probe *Task, play LanePlay) *Task {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(callsite.Record(ctx)))
 	t := &Task{cancel: cancel, done: make(chan struct{})}
 	r.background.mu.Lock()
@@ -77,13 +80,18 @@ func (r *Rig) startTask(ctx context.Context, run func(context.Context) (*playsce
 	r.background.tasks = append(r.background.tasks, t)
 	go func() {
 		defer close(t.done)
-		t.outcome, t.err = run(ctx)
+		if probe != nil {
+			_, t.err = probe.Wait(ctx)
+		}
+		if t.err == nil {
+			t.outcome, t.err = r.withRoom(ctx, t, play)
+		}
 		t.fails = t.err == nil && t.outcome != nil && t.outcome.Violated()
 	}()
 	return t
 }
 
-func (r *Rig) withRoom(ctx context.Context, play LanePlay) (*playscenes.Outcome, error) {
+func (r *Rig) withRoom(ctx context.Context, t *Task, play LanePlay) (*playscenes.Outcome, error) {
 	weight := int64(1)
 	if r.Upstream != "" && !r.CanCrashServer() {
 		weight *= weightOnLentServer
@@ -95,6 +103,7 @@ func (r *Rig) withRoom(ctx context.Context, play LanePlay) (*playscenes.Outcome,
 		return nil, err
 	}
 	defer backgroundRoom.Release(weight)
+	t.hasRoom.Store(true)
 	return r.inNewLane(ctx, play)
 }
 

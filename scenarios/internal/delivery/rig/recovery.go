@@ -27,7 +27,7 @@ const (
 	suspiciousSilence = 3 * time.Second
 	// longWait is the least wait that is worth a twin.
 	longWait = 10 * time.Second
-	// convincingWait is more than the other plans can delay one, even if all of them share a lock.
+	// convincingWait is more than the faults of other plans can delay one, even if all of them share a lock.
 	convincingWait = 30 * time.Second
 )
 
@@ -42,11 +42,11 @@ type LanePlayer interface {
 // recovery is what the plans of one test know of each other's waits.
 type recovery struct {
 	startProbe sync.Once
-	probe      *Task       // see [Rig.probeIndependence]
-	hasSuspect atomic.Bool // a twin has replaced its plan
+	probe      *Task // see [Rig.probeIndependence]
 
 	mu     sync.Mutex
 	toldAt time.Time
+	wokeAt time.Time // when a plan last went on after a long silence
 }
 
 // PlayAmongOthers is [playscenes.Player.Play] for a loop or a relay. No further plan begins after an outcome that ends the batch.
@@ -56,13 +56,15 @@ func (r *Rig) PlayAmongOthers(ctx context.Context, p LanePlayer, scenes []playsc
 	}
 	outcomes, err := playscenes.SideBySide(ctx, scenes, r.PlansAtOnce, play, endsBatch)
 	for i, scene := range scenes {
-		hasOwnResult := outcomes[i].Log != nil || outcomes[i].IsWaiting
-		if err != nil || hasOwnResult || r.Kept(KeyOf(scene)) == nil {
-			continue
+		isLeftOut := outcomes[i].Log == nil && !outcomes[i].IsWaiting
+		if err == nil && isLeftOut && r.Kept(KeyOf(scene)) != nil { // its twin has run all the same
+			var collected []playscenes.Outcome
+			collected, err = playscenes.SideBySide(ctx, scenes[i:i+1], 1, play, endsBatch)
+			outcomes[i] = collected[0]
 		}
-		if o, err := play(ctx, scene); err == nil { // otherwise it stays left out
-			outcomes[i] = *o
-		}
+	}
+	if slices.ContainsFunc(outcomes, func(o playscenes.Outcome) bool { return o.HasWaited() }) && r.mayHaveQueue() {
+		r.AwaitBackground(ctx) // so that the rerun is alone
 	}
 	return outcomes, err
 }
@@ -78,7 +80,7 @@ func (r *Rig) playUnlessItWaits(ctx context.Context, p LanePlayer, scene playsce
 		return p.PlayAlone(ctx, scene, r.Allowed())
 	}
 	if r.Kept(KeyOf(scene)) == nil {
-		if o, err := r.playUntilSilent(ctx, p, scene); !errors.Is(err, ErrMustWait) {
+		if o, err := r.playWithTwin(ctx, p, scene); !errors.Is(err, ErrMustWait) {
 			return o, err
 		}
 	}
@@ -101,17 +103,12 @@ func CrashesServer(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Verb == plan.ServerCrashStep || step.Fault.OfServer() })
 }
 
-// playUntilSilent puts a silent random plan off if the test is red or has a suspect, because its wait would end later than that one.
-func (r *Rig) playUntilSilent(ctx context.Context, p LanePlayer, scene playscenes.Scene) (*playscenes.Outcome, error) {
-	mayBeNeedless := scene.FillsTable || r.recovery.hasSuspect.Load()
-	if scene.OnWait == playscenes.IsDropped && mayBeNeedless {
-		return p.PlayAlone(onSilence(ctx, func(_, _ time.Duration) bool { return true }), scene, r.Allowed())
-	}
-	return r.playWithTwin(ctx, p, scene)
-}
-
 // playWithTwin returns [ErrMustWait] if the twin has replaced the run.
 func (r *Rig) playWithTwin(ctx context.Context, p LanePlayer, scene playscenes.Scene) (*playscenes.Outcome, error) {
+	isOptional := scene.OnWait == playscenes.IsDropped
+	if isOptional && scene.FillsTable { // a red test would not wait for its twin
+		return p.PlayAlone(onSilence(ctx, func(_, _ time.Duration) bool { return true }), scene, r.Allowed())
+	}
 	var twin *Task
 	var isTwinSilent atomic.Bool
 	startTwin := sync.OnceFunc(func() {
@@ -122,6 +119,9 @@ func (r *Rig) playWithTwin(ctx context.Context, p LanePlayer, scene playscenes.S
 	})
 	isReplaced := func(quiet, limit time.Duration) bool {
 		startTwin()
+		if isOptional && quiet > longWait && !twin.hasRoom.Load() && !twin.isOver() {
+			return true // it would hold up the verdict of the scenes that have taken the room
+		}
 		return isTwinSilent.Load() && quiet < limit/2 // a twin that had to wait for room would end far later
 	}
 	o, err := p.PlayAlone(onSilence(ctx, isReplaced), scene, r.Allowed())
@@ -129,7 +129,6 @@ func (r *Rig) playWithTwin(ctx context.Context, p LanePlayer, scene playscenes.S
 	case twin == nil:
 	case errors.Is(err, ErrMustWait):
 		r.Keep(KeyOf(scene), twin)
-		r.recovery.hasSuspect.Store(true)
 	case err == nil && !o.Violated() && twin.isOver() && twin.fails:
 		return twin.outcome, nil
 	default:
@@ -142,14 +141,31 @@ func (r *Rig) startTwin(ctx context.Context, p LanePlayer, scene playscenes.Scen
 	r.recovery.startProbe.Do(func() { r.probeIndependence(ctx, p) })
 	play := func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
 		defer r.meter.Wait("it is clear what happens when " + scene.Title)()
-		return p.PlayIn(ctx, scene, l)
-	}
-	return r.startTask(ctx, func(ctx context.Context) (*playscenes.Outcome, error) {
-		if _, err := r.recovery.probe.Wait(ctx); err != nil {
-			return nil, err
+		o, err := p.PlayIn(ctx, scene, l)
+		if err == nil {
+			o.MayBeDisturbed = r.mayHaveQueue()
 		}
-		return r.withRoom(ctx, play)
-	})
+		return o, err
+	}
+	return r.startAfter(ctx, r.recovery.probe, play)
+}
+
+// mayHaveQueue reports whether plans may be waiting for each other, as for a lock that each holds during its back-off. Then those
+// ahead in the queue go on after a long silence. The plans of stuck code do not.
+func (r *Rig) mayHaveQueue() bool {
+	r.recovery.mu.Lock()
+	defer r.recovery.mu.Unlock()
+	return time.Since(r.recovery.wokeAt) < convincingWait
+}
+
+// noteWakeUp is for [Run.Move].
+func (r *Run) noteWakeUp() {
+	if r.isLongSilent.Swap(false) {
+		known := &r.rig.recovery
+		known.mu.Lock()
+		defer known.mu.Unlock()
+		known.wokeAt = time.Now()
+	}
 }
 
 // BeginEarly is [playscenes.Pauser.BeginPause] for a loop or a relay.
@@ -228,6 +244,9 @@ func (r *Run) AwaitsRecovery(ctx context.Context, quiet, limit time.Duration, un
 	if isNews {
 		r.rig.SayWaiting(limit, until)
 	}
+
+	isAboutToGiveUp := limit-quiet < time.Second // a move after that follows a restart
+	r.isLongSilent.Store(quiet > longWait && !isAboutToGiveUp)
 
 	endsRun, hasHook := ctx.Value(silenceKey{}).(silenceHook)
 	isSuspicious := quiet > suspiciousSilence && limit >= longWait

@@ -126,3 +126,21 @@ func TestLongWaitIsToldOnce(t *testing.T) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 }
+
+func TestPlanThatWakesUpShowsQueue(t *testing.T) {
+	for silence, want := range map[time.Duration]bool{5 * time.Second: false, 15 * time.Second: true, recoveryTime: false} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig()
+			run := r.NewRun(nil, nil)
+			run.AwaitsRecovery(t.Context(), silence, recoveryTime, "it goes on")
+			run.Move()
+			if r.mayHaveQueue() != want {
+				t.Errorf("a move after %v shows a queue: %v", silence, !want)
+			}
+			time.Sleep(convincingWait)
+			if r.mayHaveQueue() {
+				t.Errorf("the queue has outlasted a whole wait")
+			}
+		})
+	}
+}

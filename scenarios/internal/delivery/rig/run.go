@@ -39,8 +39,9 @@ type Run struct {
 	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
 	OnEvent func(*model.DeliveryEvent)
 
-	rig      *Rig
-	ruledOut atomic.Pointer[string]
+	rig          *Rig
+	ruledOut     atomic.Pointer[string]
+	isLongSilent atomic.Bool // see [Rig.mayHaveQueue]
 
 	// Mu guards the rest, and the entry's own state of the plan.
 	Mu      sync.Mutex

@@ -15,6 +15,7 @@ const quietShare, longestSleep = 20, 100 * time.Millisecond
 // Move notes that the plan has come further. The caller holds Mu.
 func (r *Run) Move() {
 	r.moved = time.Now()
+	r.noteWakeUp()
 	if r.nextMove != nil {
 		close(r.nextMove)
 		r.nextMove = nil
