@@ -31,7 +31,7 @@ func (s *Series) goOn(ctx context.Context, first checker.Report, found func(chec
 		return s.reportOfFindings(findings.FailedFast)
 	}
 	found(s.reportOfFindings(""))
-	if o := s.firstFailed; o.isFaithful || o.HasWaited() { // its scene would wait again
+	if o := s.firstFailed; o.isFaithful || o.isSlow() { // its scene would wait again
 		s.setAside(o)
 	}
 	if s.Config.Progress != nil {

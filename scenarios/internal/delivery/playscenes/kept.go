@@ -38,7 +38,9 @@ func (s *Series) withKept(batches [][]Scene) ([][]Scene, error) {
 		scene := SceneOf(s.Player, f.Plan)
 		scene.KeptIn = f.Path
 		scene.Random = !f.IsSmall()
-		first = append(first, scene)
+		if !s.hasResult(scene) {
+			first = append(first, scene)
+		}
 		isKept[f.Plan.Print()] = true
 	}
 	if len(batches) == 0 {

@@ -77,6 +77,9 @@ func (o *Outcome) HasWaited() bool {
 	return o.Violated() && slices.ContainsFunc([]model.DeliveryStep{model.LoopStalled, model.PublishedOnAndOn, model.JobOverdue, model.Unacknowledged}, o.Log.Has)
 }
 
+// isSlow reports whether a failed plan has waited for a stuck message or for a long lease.
+func (o *Outcome) isSlow() bool { return o.HasWaited() || o.ended.Sub(o.began) > 2*longPlan }
+
 // clone returns an outcome that can be judged with further facts.
 func (o *Outcome) clone() *Outcome {
 	c, l := *o, *o.Log

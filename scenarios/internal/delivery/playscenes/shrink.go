@@ -51,15 +51,13 @@ func (s *Series) shrink(ctx context.Context, failed *Outcome) *Outcome {
 	return o
 }
 
-// timesFailed says how often a failing plan fails alone, as the printed command runs it. A plan that waits for a stuck message or
-// for a long lease does not run once more.
+// timesFailed says how often a failing plan fails alone, as the printed command runs it. A slow plan does not run once more.
 func (s *Series) timesFailed(ctx context.Context, o *Outcome) (string, error) {
 	if o.runsAlone == 0 {
 		return fmt.Sprintf("0 of %d", replays), ctx.Err()
 	}
 	failed, runs := 1, o.runsAlone
-	hasWaited := o.HasWaited() || o.ended.Sub(o.began) > 2*longPlan
-	for ; runs < replays && o.IsProof() && !hasWaited; runs++ {
+	for ; runs < replays && o.IsProof() && !o.isSlow(); runs++ {
 		again, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
 		if err != nil {
 			return "", err
