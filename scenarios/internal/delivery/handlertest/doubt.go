@@ -66,7 +66,8 @@ func (s *suite) patientMode(stuck *playscenes.Outcome) (m mode, isNeeded bool) {
 func (s *suite) hasHadPatience(stuck *playscenes.Outcome) bool {
 	isInRealTime := stuck.Shortcuts == playscenes.NoShortcuts && !stuck.Missed && !stuck.Log.Has(model.PauseLeftOut)
 	waitsLongEnough := s.pastLease() > longestWait/2 && !stuck.Scene.Plan.IsUndisturbed()
-	return isInRealTime && waitsLongEnough && stuck.Log.Has(model.GivenUp) && stuck.Log.Has(model.TimePasses)
+	wasRedelivered := stuck.Log.Has(model.GivenUp) && stuck.Log.Has(model.TimePasses)
+	return isInRealTime && waitsLongEnough && wasRedelivered
 }
 
 // sayLongRun tells the user why nothing seems to happen.

@@ -62,7 +62,8 @@ func (s *Series) startConfirmingPostponed(ctx context.Context) {
 // needsRerun is false for a faithful run. But the first finding of a test has to be beyond the influence of other plans.
 func (s *Series) needsRerun(o *Outcome) bool {
 	needsHeartbeat := o.Log.Has(model.RenewsClaims) // which the other plans may have delayed
-	return !o.isFaithful || needsHeartbeat || (o.MayBeDisturbed && !s.isGoingOn)
+	isFirstInDoubt := o.MayBeDisturbed && !s.isGoingOn
+	return !o.isFaithful || needsHeartbeat || isFirstInDoubt
 }
 
 // MarkFaithful notes that the run had new workers and new data, and has recorded the lines of code. So it needs no rerun alone.

@@ -10,9 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -119,20 +117,24 @@ func (r *Rig) playWithTwin(ctx context.Context, p LanePlayer, scene playscenes.S
 	})
 	isReplaced := func(quiet, limit time.Duration) bool {
 		startTwin()
-		if isOptional && quiet > longWait && !twin.hasRoom.Load() && !twin.isOver() {
+		lacksRoom := !twin.hasRoom.Load() && !twin.isOver()
+		if isOptional && lacksRoom && quiet > longWait {
 			return true // it would hold up the verdict of the scenes that have taken the room
 		}
 		return isTwinSilent.Load() && quiet < limit/2 // a twin that had to wait for room would end far later
 	}
 	o, err := p.PlayAlone(onSilence(ctx, isReplaced), scene, r.Allowed())
-	switch {
-	case twin == nil:
-	case errors.Is(err, ErrMustWait):
+	if twin == nil {
+		return o, err
+	}
+	if errors.Is(err, ErrMustWait) {
 		r.Keep(KeyOf(scene), twin)
-	case err == nil && !o.Violated() && twin.isOver() && twin.fails:
+		return nil, err
+	}
+	twin.cancel()
+	hasPassed := err == nil && !o.Violated()
+	if hasPassed && twin.isOver() && twin.fails {
 		return twin.outcome, nil
-	default:
-		twin.cancel()
 	}
 	return o, err
 }
@@ -150,24 +152,6 @@ func (r *Rig) startTwin(ctx context.Context, p LanePlayer, scene playscenes.Scen
 	return r.startAfter(ctx, r.recovery.probe, play)
 }
 
-// mayHaveQueue reports whether plans may be waiting for each other, as for a lock that each holds during its back-off. Then those
-// ahead in the queue go on after a long silence. The plans of stuck code do not.
-func (r *Rig) mayHaveQueue() bool {
-	r.recovery.mu.Lock()
-	defer r.recovery.mu.Unlock()
-	return time.Since(r.recovery.wokeAt) < convincingWait
-}
-
-// noteWakeUp is for [Run.Move].
-func (r *Run) noteWakeUp() {
-	if r.isLongSilent.Swap(false) {
-		known := &r.rig.recovery
-		known.mu.Lock()
-		defer known.mu.Unlock()
-		known.wokeAt = time.Now()
-	}
-}
-
 // BeginEarly is [playscenes.Pauser.BeginPause] for a loop or a relay.
 func (r *Rig) BeginEarly(ctx context.Context, p LanePlayer, scene playscenes.Scene) {
 	if r.Config.Recovery() < longWait || r.Kept(KeyOf(scene)) != nil {
@@ -175,41 +159,6 @@ func (r *Rig) BeginEarly(ctx context.Context, p LanePlayer, scene playscenes.Sce
 	}
 	r.Keep(KeyOf(scene), r.startTwin(ctx, p, scene))
 	_, _ = r.recovery.probe.Wait(ctx) // until then it could disturb a plan that runs alone
-}
-
-// probeIndependence starts a task that fails if plans can disturb each other, as they do through a pool in a variable of the
-// package. It plays one clean plan in the middle of another. A lock that a stuck plan holds would stop both.
-func (r *Rig) probeIndependence(ctx context.Context, p LanePlayer) {
-	playClean := func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
-		o, err := p.PlayIn(ctx, p.FirstScenes()[0], l)
-		if err == nil && o.IsProof() {
-			r.Undecided(note.Unconfirmed, o.Report.Reasons[0].Sentence+" "+playscenes.OnlyBesideOthers)
-		}
-		if err != nil || o.Report.Verdict != checker.Pass {
-			return nil, ErrNoLane
-		}
-		return nil, nil
-	}
-	ctx = onSilence(ctx, func(quiet, limit time.Duration) bool { return quiet > min(longWait, limit/2) })
-	r.recovery.probe = r.InBackground(ctx, func(ctx context.Context, l *Lane) (*playscenes.Outcome, error) {
-		sharesData := r.Upstream != "" && r.Prepare == nil
-		if sharesData || !KeepsToLanes(ctx) {
-			return nil, ErrNoLane
-		}
-		innerErr := ErrNoLane
-		playInner := sync.OnceFunc(func() { _, innerErr = r.inNewLane(ctx, playClean) })
-		_, err := playClean(context.WithValue(ctx, midwayKey{}, playInner), l)
-		return nil, cmp.Or(err, innerErr)
-	})
-}
-
-type midwayKey struct{}
-
-// Midway lets a probe play another plan while the programs of this one are idle.
-func Midway(ctx context.Context) {
-	if play, isProbe := ctx.Value(midwayKey{}).(func()); isProbe {
-		play()
-	}
 }
 
 // silenceHook is asked again and again during a suspicious silence. It reports whether the run ends with [ErrMustWait].
