@@ -60,7 +60,7 @@ const (
 	Commit = wire.Commit
 	// Rollback is ROLLBACK, ROLLBACK TO, DISCARD or UNWATCH.
 	Rollback = wire.Rollback
-	// Prepare is a round trip that only prepares statements. Requests, Arm and Hold do not count it.
+	// Prepare is a round trip that only prepares statements. Requests and Arm do not count it.
 	Prepare = wire.Prepare
 )
 
