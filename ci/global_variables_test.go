@@ -39,8 +39,6 @@ func allowedVariables() map[string]string {
 		"chaos/shortage.latest":                              "all tests of a process share the machine",
 		"chaos/shortage.known":                               table,
 		"chaos/rabbit.countersByServer":                      "a probe of each server, which runs once",
-		"chaos.ErrArmed":                                     "the old name of an error value",
-		"chaos.ErrDisturbed":                                 "the old name of an error value",
 		"scenarios/internal/delivery/observe.instants":       "a compiled pattern",
 		"scenarios/internal/delivery/observe.words":          "a compiled pattern",
 		"scenarios/internal/engine/statement.sources":        "a compiled pattern",

@@ -26,10 +26,14 @@ func TestOfUser(t *testing.T) {
 		"broken handler": scenarios.InProcess(repeating),
 		"right handler":  scenarios.InProcess(onceInMemory(new(sync.Map))),
 	}[os.Getenv(underTest)]
-	if found {
-		// A busy machine may have no time for enough random plans.
-		scenarios.Test(t, harness, scenarios.Only(scenarios.Handwritten), scenarios.HandlerLease(scenarios.Lease))
+	if !found {
+		return
 	}
+	options := []scenarios.Option{scenarios.Only(scenarios.Handwritten)} // a busy machine may have no time for enough random plans
+	if strings.HasSuffix(os.Getenv(underTest), "handler") {
+		options = append(options, scenarios.HandlerLease(scenarios.Lease))
+	}
+	scenarios.Test(t, harness, options...)
 }
 
 func repeating() scenarios.Handler {
