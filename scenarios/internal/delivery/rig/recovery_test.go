@@ -48,7 +48,7 @@ func (p *silentRelay) play(ctx context.Context, scene playscenes.Scene, kind str
 		return o, nil
 	}
 	run := p.rig.NewRun(scene.Plan, nil)
-	for began := time.Now(); time.Since(began) < recoveryTime; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < recoveryTime; time.Sleep(100 * time.Millisecond) { // on the fake clock of synctest
 		run.AwaitsRecovery(ctx, time.Since(began), recoveryTime, "it goes on")
 		if err := run.Err(ctx); err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func TestPlanThatWakesUpShowsQueue(t *testing.T) {
 			if r.mayHaveQueue() != want {
 				t.Errorf("a move after %v shows a queue: %v", silence, !want)
 			}
-			time.Sleep(convincingWait)
+			time.Sleep(convincingWait) // on the fake clock
 			if r.mayHaveQueue() {
 				t.Errorf("the queue has outlasted a whole wait")
 			}
