@@ -94,11 +94,11 @@ func (p *Profile) LearnStops(ctx context.Context, keepsWorkers bool) error {
 		return nil
 	}
 	p.handlerKinds.clear() // no poll was held back so far, so a job may have run beside a delivery
-	first, err := p.watchCleanJobs(ctx, Mode{Purpose: LearningStops, NewWorkers: keepsWorkers})
+	first, err := p.watchCleanJobs(ctx, Mode{Purpose: LearningStops, NewWorkers: keepsWorkers}, cleanJobs{})
 	if err != nil {
 		return err
 	}
-	second, err := p.watchCleanJobs(ctx, Mode{Purpose: LearningStops})
+	second, err := p.watchCleanJobs(ctx, Mode{Purpose: LearningStops}, first)
 	if err != nil {
 		return err
 	}
@@ -110,9 +110,10 @@ func (p *Profile) LearnStops(ctx context.Context, keepsWorkers bool) error {
 // the kit knows which parts of those names are generated.
 func (p *Profile) EffectsDiffered() bool { return p.effectsDiffered }
 
-func (p *Profile) watchCleanJobs(ctx context.Context, m Mode) (seen cleanJobs, err error) {
+// watchCleanJobs takes what an earlier run has seen. That is empty for the first run.
+func (p *Profile) watchCleanJobs(ctx context.Context, m Mode, earlier cleanJobs) (seen cleanJobs, err error) {
 	err = p.test.Probe(ctx, planOf(p.test.Story("")), m, func(ctx context.Context, t *Tracker) error {
-		ofFirst, err := t.stopsAtEnd(ctx)
+		ofFirst, err := t.stopsAtEnd(ctx, earlier.stops[:earlier.ofFirst])
 		if err != nil {
 			return err
 		}
@@ -121,16 +122,21 @@ func (p *Profile) watchCleanJobs(ctx context.Context, m Mode) (seen cleanJobs, e
 			return err
 		}
 		seen.ofFirst = len(ofFirst)
-		seen.stops, err = t.stopsAtEnd(ctx)
+		seen.stops, err = t.stopsAtEnd(ctx, earlier.stops)
 		return err
 	})
 	return seen, err
 }
 
-// stopsAtEnd waits until the jobs are done and marked, and returns their stops.
-func (t *Tracker) stopsAtEnd(ctx context.Context) ([]stop, error) {
+// stopsAtEnd waits until the jobs are done and marked, and returns their stops. Only stops that both runs have will count, so the wait
+// for a late mark ends once the jobs have passed the same stops as in the earlier run.
+func (t *Tracker) stopsAtEnd(ctx context.Context, earlier []stop) ([]stop, error) {
 	_, err := t.execution.Compare(ctx)
-	timeout.Pause(ctx, min(t.profile.deferredWork(), batchedMarkDelay))
+	isAlike := func(a, b stop) bool { return a.kind == b.kind }
+	t.run.Poll(ctx, func(clock *timeout.Stopwatch) bool {
+		isComplete := rig.Locked(&t.profile.mu, func() bool { return len(earlier) > 0 && slices.EqualFunc(t.passed, earlier, isAlike) })
+		return isComplete || clock.Total >= min(t.profile.deferredWork(), batchedMarkDelay)
+	})
 	err = cmp.Or(err, t.Rest(ctx))
 	t.profile.mu.Lock()
 	defer t.profile.mu.Unlock()

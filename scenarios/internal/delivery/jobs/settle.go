@@ -180,7 +180,7 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	switch {
 	case w.progress == Done:
 		return limit
-	case w.progress == Surplus && p.rig.Config.MayRepeat:
+	case w.progress == Surplus && (p.rig.Config.MayRepeat || w.isSurplusFinal()):
 		return limit
 	case w.measuresLease() && !w.isPatient():
 		return limit
@@ -203,6 +203,14 @@ func (w *wait) waitInRealTime(ctx context.Context) (limit time.Duration) {
 	}
 	w.lookAfter(w.Rest(ctx))
 	return limit
+}
+
+// isSurplusFinal reports whether a red test can judge a surplus at once. Its first finding has had the whole wait. Now the queue is
+// empty, and the workers have no second poll, such as that of a job that deletes duplicates.
+func (w *wait) isSurplusFinal() bool {
+	p := w.profile
+	pollsOnlyForJobs := rig.Locked(&p.mu, func() bool { return p.claim != "" && len(p.pollIntervals()) == 1 })
+	return p.rig.IsRed.Load() && pollsOnlyForJobs && w.AreAtRest()
 }
 
 // pollWhileRetrying waits again for the job of a kept worker that has tried something meanwhile. After a fault such a worker may be

@@ -29,6 +29,8 @@ type Rig struct {
 	Names   observe.Names
 	Profile Profile
 	Called  atomic.Bool // see [playscenes.Series.Called]
+	// IsRed says that a violation is confirmed.
+	IsRed atomic.Bool
 	// PlansAtOnce is how many random plans run side by side.
 	PlansAtOnce int
 	// PlansHavePools says that a plan takes more connections than that of a handler.

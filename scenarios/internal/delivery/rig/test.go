@@ -63,7 +63,10 @@ func (r *Rig) Test(ctx context.Context, e Entry, found func(checker.Report)) (re
 	case r.Config.Plan != "":
 		report, err = series.Replay(ctx)
 	default:
-		report, err = series.Run(ctx, found)
+		report, err = series.Run(ctx, func(violated checker.Report) {
+			r.IsRed.Store(true)
+			found(violated)
+		})
 		if extender, extends := e.(PassExtender); extends && err == nil && report.Verdict == checker.Pass {
 			err = extender.ExtendPass(ctx, &report)
 		}
