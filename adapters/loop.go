@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Loop is a team's own consume loop or outbox relay, and its broker. The packages kafkatest, natstest and rabbittest below
@@ -35,7 +35,7 @@ type Loop struct {
 	Declares bool
 	// Faults are the ways in which the broker breaks. nil: each [Disturbance] of this package is tried.
 	Faults []BrokerFault
-	Words  model.BrokerWords
+	Words  deliverylog.BrokerWords
 	_      struct{}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // The reply to the first Begin was lost, so the checker tries both outcomes. If the call took effect, the second claim
@@ -14,11 +15,11 @@ func ExampleCheck() {
 	start := time.Date(2024, time.March, 1, 12, 0, 0, 0, time.UTC)
 	later, key := start.Add(40*time.Second), model.Key{Consumer: "orders", ID: "m-1"}
 	for _, attempts := range []int{1, 2, 3} {
-		answer := model.Answer{Outcome: model.OK, Yes: true}
+		answer := history.Answer{Outcome: model.OK, Yes: true}
 		answer.SetRecord(model.Record{State: model.Processing, Attempts: attempts, LeaseUntil: later.Add(30 * time.Second), UpdatedAt: later})
-		report := checker.Check(&model.History{
+		report := checker.Check(&history.History{
 			Store: "shop", Epoch: model.InstantOf(start),
-			Operations: []model.Operation{
+			Operations: []history.Operation{
 				{ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: key, Now: model.InstantOf(start), Lease: 30 * time.Second, Call: 1},
 				{ID: 2, Worker: 2, Handle: 2, Kind: model.Begin, Key: key, Now: model.InstantOf(later), Lease: 30 * time.Second, Call: 2, Return: 3, Answer: answer},
 			},

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // JudgeText judges a printed history of a store or of a message handler, whatever program wrote it. An error says which line
@@ -12,14 +14,14 @@ import (
 // A history does not say which keys the store refuses. So a key that was never accepted counts as one that it cannot hold,
 // and [report.Report.Gaps] names it.
 func JudgeText(text string) (Report, error) {
-	if model.IsDeliveryLog(text) {
-		l, err := model.ParseDeliveryLog(text)
+	if deliverylog.IsLog(text) {
+		l, err := deliverylog.Parse(text)
 		if err != nil {
 			return Report{}, err
 		}
 		return JudgeDeliveries(l), nil
 	}
-	h, err := model.Parse(text)
+	h, err := history.Parse(text)
 	if err != nil {
 		return Report{}, err
 	}

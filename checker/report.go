@@ -3,6 +3,7 @@ package checker
 import (
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Report is the result for one history or for a whole run. See [report.Report].
@@ -178,12 +179,12 @@ func ParseHashes(text []byte) ([]uint64, error) {
 }
 
 // TellDeliveries says in a few words what each event of a log is. An event without a text says nothing that a reader needs.
-func TellDeliveries(l *model.DeliveryLog) []ToldEvent {
+func TellDeliveries(l *deliverylog.Log) []ToldEvent {
 	return report.TellDeliveries(l)
 }
 
 // TellStory returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
 // which has Folds.
-func TellStory(l *model.DeliveryLog, reason *Reason) []ToldEvent {
+func TellStory(l *deliverylog.Log, reason *Reason) []ToldEvent {
 	return report.TellStory(l, reason)
 }

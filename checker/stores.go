@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // Judge judges histories, one after the other. See [stores.Judge].
@@ -20,13 +21,13 @@ type RecordStep = stores.RecordStep
 const MaxReasons = stores.MaxReasons
 
 // Check judges one history and returns the report.
-func Check(h *model.History) Report {
+func Check(h *history.History) Report {
 	return stores.Check(h)
 }
 
 // ContractHint names a fact about time that the contract lacks, if the history passes with the facts that it lacks, or an
 // interface that the store seems to need. It is empty otherwise. now is the time of the machine on which the history was recorded.
-func ContractHint(h *model.History, now time.Time) string {
+func ContractHint(h *history.History, now time.Time) string {
 	return stores.ContractHint(h, now)
 }
 
@@ -44,7 +45,7 @@ func Beyond(c model.Contract, reasons ...Reason) (model.Contract, bool) {
 
 // KnownLimit looks for the fewest designs and risks with which a violated history passes. It returns the finding that offers them,
 // and the contract that states them. The finding has no lines if nothing explains the history.
-func KnownLimit(h *model.History) (Finding, model.Contract) {
+func KnownLimit(h *history.History) (Finding, model.Contract) {
 	return stores.KnownLimit(h)
 }
 

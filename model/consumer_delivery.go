@@ -34,12 +34,3 @@ func (r Result) String() string {
 
 // Known reports whether r is one of the results above.
 func (r Result) Known() bool { return r >= 0 && int(r) < len(resultWords()) }
-
-func parseResult(word string) (Result, error) {
-	for r, w := range resultWords() {
-		if w == word {
-			return Result(r), nil
-		}
-	}
-	return 0, fmt.Errorf("unknown delivery result %q", word)
-}

@@ -17,9 +17,9 @@ func TestValidateNamesInvalidField(t *testing.T) {
 		"Clock -1":                    {Clock: -1},
 		"Retention 9":                 {Retention: 9},
 		"Precision -1ns":              {Precision: -1},
-		"MinLease -1s":                {MinLease: -sec},
-		"Window -1s":                  {Window: -sec},
-		"Redelivery -1s":              {Redelivery: -sec},
+		"MinLease -1s":                {MinLease: -time.Second},
+		"Window -1s":                  {Window: -time.Second},
+		"Redelivery -1s":              {Redelivery: -time.Second},
 		"Window 168h0m0s is not":      {Redelivery: model.DefaultWindow},
 		"Window 24h0m0s is not":       {Window: model.DefaultRedelivery},
 		"MaxAttempts -1":              {MaxAttempts: -1},
@@ -45,7 +45,7 @@ func TestZeroFieldsGetDefaults(t *testing.T) {
 	if strict.Precision != 1 || strict.MinLease != 1 || strict.Window != 7*24*time.Hour || strict.Redelivery != 24*time.Hour || strict.ClockError != 0 {
 		t.Errorf("strict: %+v", strict)
 	}
-	if c := (model.Contract{Clock: model.ServerClock, Precision: ms}).WithDefaults(); c.ClockError != 50*ms || c.MinLease != ms {
+	if c := (model.Contract{Clock: model.ServerClock, Precision: time.Millisecond}).WithDefaults(); c.ClockError != 50*time.Millisecond || c.MinLease != time.Millisecond {
 		t.Errorf("server's clock: %+v", c)
 	}
 	if c := (model.Contract{Clock: model.ServerClock, ClockError: -1}).WithDefaults(); c.ClockError != 0 {

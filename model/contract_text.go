@@ -3,7 +3,6 @@ package model
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model/textfile"
@@ -134,15 +133,8 @@ func (c Contract) Facts() []string {
 	return fields
 }
 
-func printContractFields(c Contract) string {
-	var b strings.Builder
-	for _, f := range c.Facts() {
-		b.WriteString(" " + f)
-	}
-	return b.String()
-}
-
-func parseContractField(c *Contract, name, value string) error {
+// SetFact sets a field from the two parts of one of its [Contract.Facts].
+func (c *Contract) SetFact(name, value string) error {
 	for _, f := range contractFields() {
 		if f.name != name {
 			continue

@@ -2,9 +2,9 @@
 //
 //   - [Store] and the optional interfaces beside it: the methods that a store implements.
 //   - [Contract]: facts about one store, such as its clock and its precision.
-//   - [History]: the recorded operations of one run, which prints as text and parses back.
-//   - [DeliveryLog]: the same for a handler, a loop or a relay.
-//   - [Step] and [Possible]: the answers that a correct store may give.
+//   - [history.History]: the recorded operations of one run, which prints as text and parses back.
+//   - [deliverylog.Log]: the same for a handler, a loop or a relay.
+//   - [spec.Step] and [spec.Possible]: the answers that a correct store may give.
 //
 // Read reference.go first. It has the transitions of a correct store on one screen.
 //

@@ -14,22 +14,3 @@ func (e Effect) Err(ctx context.Context) error {
 	}
 	return fail()
 }
-
-// giveBackAfterFailure lets a completion whose effect has failed release its own claim. The store may hold the message back for
-// the length of one more lease.
-func (m *moves) giveBackAfterFailure(s KeyState) {
-	if !m.e.EffectFailed || m.e.Answer.Outcome == OK {
-		return
-	}
-	if s.State != Processing || s.Claim != m.e.Presented {
-		return // the caller does not own the record
-	}
-	s.lease = s.lease.hull(m.when).hull(m.when.add(m.e.presentedLease))
-	s.updated = span{}
-	s.Released = true
-	s.tokenKnown = false
-	m.stay(true, s)
-	if m.NoAttempts {
-		m.stay(true, s.forgotten())
-	}
-}

@@ -14,9 +14,10 @@ type Instant int64
 // because some stores write it for "cleared".
 const NoInstant Instant = 0
 
+// The ends of the range.
 const (
-	firstInstant Instant = math.MinInt64
-	lastInstant  Instant = math.MaxInt64
+	FirstInstant Instant = math.MinInt64
+	LastInstant  Instant = math.MaxInt64
 )
 
 // InstantOf converts a time.Time.
@@ -24,10 +25,10 @@ func InstantOf(t time.Time) Instant {
 	switch {
 	case t.IsZero():
 		return NoInstant
-	case t.Before(time.Unix(0, int64(firstInstant))):
-		return firstInstant
-	case t.After(time.Unix(0, int64(lastInstant))):
-		return lastInstant
+	case t.Before(time.Unix(0, int64(FirstInstant))):
+		return FirstInstant
+	case t.After(time.Unix(0, int64(LastInstant))):
+		return LastInstant
 	}
 	return Instant(t.UnixNano())
 }
@@ -48,9 +49,9 @@ func (i Instant) Add(d time.Duration) Instant {
 	sum := i + Instant(d)
 	switch {
 	case d > 0 && sum < i:
-		return lastInstant
+		return LastInstant
 	case d < 0 && sum > i:
-		return firstInstant
+		return FirstInstant
 	}
 	return sum
 }
@@ -66,30 +67,3 @@ func (i Instant) Sub(j Instant) time.Duration {
 	}
 	return time.Duration(d)
 }
-
-// span is an interval of instants that includes both ends. Under the caller's clock it is a single instant. Under
-// the server's clock the kit only knows between which two instants something happened.
-type span struct{ from, to Instant }
-
-func at(i Instant) span { return span{i, i} }
-
-func (s span) add(d time.Duration) span { return span{s.from.Add(d), s.to.Add(d)} }
-
-// anytime is the span of something whose time is unknown.
-var anytime = span{firstInstant, lastInstant}
-
-// hull returns the smallest span that contains both.
-func (s span) hull(t span) span { return span{min(s.from, t.from), max(s.to, t.to)} }
-
-// widen moves both ends outwards by d.
-func (s span) widen(d time.Duration) span { return span{s.from.Add(-d), s.to.Add(d)} }
-
-// comparison is the result of comparing instants. It is unclear if the precision or the clock leaves both orders
-// possible.
-type comparison int
-
-const (
-	no comparison = iota
-	unclear
-	yes
-)

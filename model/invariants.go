@@ -84,14 +84,17 @@ var invariants = []Invariant{
 	{EventIDKept, "each publish of an event carries the same id", nil},                                         // of relays only
 }
 
-// Statement returns the invariant as a sentence, or an empty string for an unknown id.
-func (id InvariantID) Statement() string {
-	for _, inv := range invariants {
-		if inv.ID == id {
-			return inv.Statement
-		}
-	}
-	return ""
+// Index returns the place of the invariant in [Invariants], or -1 for an unknown id.
+func (id InvariantID) Index() int {
+	return slices.IndexFunc(invariants, func(inv Invariant) bool { return inv.ID == id })
 }
 
-func (id InvariantID) known() bool { return id.Statement() != "" }
+// Statement returns the invariant as a sentence, or an empty string for an unknown id.
+func (id InvariantID) Statement() string {
+	if !id.known() {
+		return ""
+	}
+	return invariants[id.Index()].Statement
+}
+
+func (id InvariantID) known() bool { return id.Index() >= 0 }

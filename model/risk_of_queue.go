@@ -5,9 +5,6 @@ import (
 	"strings"
 )
 
-// RiskAccepted is the step of a [DeliveryLog] whose Detail is a [Risk] that the test accepts.
-const RiskAccepted DeliveryStep = "risk-accepted"
-
 // QueueLosesJob is the risk of a queue in Redis that removes a job before it is done. keys are those of the queue; a star stands for
 // any text.
 //

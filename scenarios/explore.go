@@ -17,6 +17,8 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
@@ -246,12 +248,12 @@ func runStore(ctx context.Context, t target.Target, c *config.Config, found func
 
 // Judge checks a recorded history, also that of a handler, as [checker.JudgeText] and the command ci/judge do. The history says
 // what the store guarantees; a contract other than the zero one replaces that, and says which keys the store may refuse.
-func Judge(history []byte, contract model.Contract) (checker.Report, error) {
-	text := string(history)
-	if reflect.ValueOf(contract).IsZero() || model.IsDeliveryLog(text) {
+func Judge(recorded []byte, contract model.Contract) (checker.Report, error) {
+	text := string(recorded)
+	if reflect.ValueOf(contract).IsZero() || deliverylog.IsLog(text) {
 		return checker.JudgeText(text)
 	}
-	h, err := model.Parse(text)
+	h, err := history.Parse(text)
 	if err != nil {
 		return checker.Report{}, err
 	}
@@ -267,7 +269,7 @@ func judgeFile(name string, harness *Harness) (checker.Report, error) {
 	if err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: EFFECTONCE_HISTORY: %w", err)
 	}
-	if h, err := model.Parse(string(text)); err == nil && h.Store == harness.Name {
+	if h, err := history.Parse(string(text)); err == nil && h.Store == harness.Name {
 		h.Contract.AcceptsKey = harness.Contract.AcceptsKey // the one fact that a history cannot hold
 		return checker.Check(h), nil
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/postgres"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // Random calls run one after the other. The model checks every answer against the possible states of the mark after the
@@ -17,9 +19,9 @@ func TestRandomInboxCallsFollowTheContract(t *testing.T) {
 	f := newInboxFixture(t, postgres.Options{PruneBatch: 2})
 	random := rand.New(rand.NewPCG(seed, seed))
 	randomTime := func() time.Time { return at(time.Duration(random.IntN(20_000)) * 500) } // half of them are not whole microseconds
-	history := model.History{Epoch: model.InstantOf(t0), Contract: postgres.InboxContract()}
+	recorded := history.History{Epoch: model.InstantOf(t0), Contract: postgres.InboxContract()}
 	for i := range steps {
-		o := model.Operation{ID: i + 1, Worker: 1, Handle: 1, Call: int64(2*i + 1), Return: int64(2*i + 2)}
+		o := history.Operation{ID: i + 1, Worker: 1, Handle: 1, Call: int64(2*i + 1), Return: int64(2*i + 2)}
 		o.Answer.Outcome = model.OK
 		var err error
 		switch draw := random.IntN(10); {
@@ -39,22 +41,22 @@ func TestRandomInboxCallsFollowTheContract(t *testing.T) {
 			o.Answer.Count, err = f.Inbox.Prune(f.ctx, before)
 		}
 		must(t, err)
-		history.Operations = append(history.Operations, o)
+		recorded.Operations = append(recorded.Operations, o)
 	}
 	applied, err := server.admin.Effects(f.ctx, f.namespace)
 	must(t, err)
-	history.LedgerRead = 2*steps + 1
+	recorded.LedgerRead = 2*steps + 1
 	for _, a := range applied {
-		history.Effects = append(history.Effects, model.EffectRow{Key: model.Key{Consumer: a.Consumer, ID: a.MessageID}, Effect: a.Effect})
+		recorded.Effects = append(recorded.Effects, history.EffectRow{Key: model.Key{Consumer: a.Consumer, ID: a.MessageID}, Effect: a.Effect})
 	}
-	must(t, history.Validate())
+	must(t, recorded.Validate())
 
-	states := map[model.Key][]model.KeyState{}
+	states := map[model.Key][]spec.KeyState{}
 	for n := range 6 {
-		states[model.Key{Consumer: "c", ID: fmt.Sprint("m", n)}] = []model.KeyState{{}}
+		states[model.Key{Consumer: "c", ID: fmt.Sprint("m", n)}] = []spec.KeyState{{}}
 	}
 	removed := 0
-	for _, e := range history.Events() {
+	for _, e := range spec.EventsOf(&recorded) {
 		for key, possible := range states {
 			if e.Kind.Keyed() && e.Key != key {
 				continue
@@ -62,9 +64,9 @@ func TestRandomInboxCallsFollowTheContract(t *testing.T) {
 			if e.Kind == model.Prune {
 				e.Alone = false // the count covers all keys
 			}
-			var next []model.KeyState
+			var next []spec.KeyState
 			for _, s := range possible {
-				next = append(next, model.Step(history.Contract, s, e)...)
+				next = append(next, spec.Step(recorded.Contract, s, e)...)
 			}
 			if len(next) == 0 {
 				t.Fatalf("step %d of seed %d: %s returned %+v, which the contract forbids in each of the states %v", e.ID, seed, e.Kind, e.Answer, possible)

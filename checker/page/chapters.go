@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // chapter shows one finding, or one accepted risk: what went wrong, its steps, its fix, and the line that would accept it.
@@ -40,7 +41,7 @@ type chapter struct {
 func (c *chapter) draw(r *checker.Report) error {
 	var t *timeline
 	var unreadable error
-	if model.IsDeliveryLog(r.History) {
+	if deliverylog.IsLog(r.History) {
 		c.Failure, unreadable = newFailure(r)
 	} else {
 		t, unreadable = newTimeline(r)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // finding puts what the test expected of the violated message beside what the log shows.
@@ -18,7 +19,7 @@ type finding struct {
 }
 
 func (n *narrator) findings() []finding {
-	own := slices.DeleteFunc(slices.Clone(n.told), func(e checker.ToldEvent) bool { return !n.concerns(&e.DeliveryEvent) })
+	own := slices.DeleteFunc(slices.Clone(n.told), func(e checker.ToldEvent) bool { return !n.concerns(&e.Event) })
 	invariant := n.reason.Invariant
 	switch {
 	case len(own) == 0:
@@ -28,20 +29,20 @@ func (n *narrator) findings() []finding {
 	case n.log.OfRelay():
 		return n.publications(own)
 	case invariant == model.AtMostOneEffect:
-		return append(watched(own, model.ResultBeyond), n.counted(own)...)
+		return append(watched(own, deliverylog.ResultBeyond), n.counted(own)...)
 	case invariant == model.NoLostEffect:
-		return slices.Concat(watched(own, model.ResultShort), n.counted(own), n.ends(own))
+		return slices.Concat(watched(own, deliverylog.ResultShort), n.counted(own), n.ends(own))
 	}
-	return append(watched(own, model.ResultShort), n.ends(own)...)
+	return append(watched(own, deliverylog.ResultShort), n.ends(own)...)
 }
 
 // first returns the index of the first event with one of these steps, or -1.
-func first(told []checker.ToldEvent, steps ...model.DeliveryStep) int {
+func first(told []checker.ToldEvent, steps ...deliverylog.Step) int {
 	return slices.IndexFunc(told, func(e checker.ToldEvent) bool { return slices.Contains(steps, e.What) })
 }
 
 // watched reads a result of the team's queries, such as "orders: expected (count=1), found (count=2)".
-func watched(own []checker.ToldEvent, result model.DeliveryStep) []finding {
+func watched(own []checker.ToldEvent, result deliverylog.Step) []finding {
 	at := first(own, result)
 	if at < 0 {
 		return nil
@@ -62,9 +63,9 @@ func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 	for i := range own {
 		e := &own[i]
 		switch e.What {
-		case model.EffectApplied, model.KeyedEffect, model.CommittedEffect:
+		case deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.CommittedEffect:
 			counts[e.Detail]++
-		case model.EffectExpected:
+		case deliverylog.EffectExpected:
 			expected[e.Detail] = true
 		default:
 			continue
@@ -73,8 +74,8 @@ func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 			names = append(names, e.Detail)
 		}
 	}
-	isEvent := first(own, model.OfKind) >= 0
-	if names == nil && !isEvent && first(n.told, model.ResultMatches, model.ResultShort, model.ResultBeyond) < 0 {
+	isEvent := first(own, deliverylog.OfKind) >= 0
+	if names == nil && !isEvent && first(n.told, deliverylog.ResultMatches, deliverylog.ResultShort, deliverylog.ResultBeyond) < 0 {
 		names = []string{""} // the message should have had its one unnamed effect
 	}
 	for _, name := range names {
@@ -85,10 +86,10 @@ func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 			IsRight:  counts[name] == 1,
 		}
 		switch {
-		case n.log.Has(model.MayRepeat):
+		case n.log.Has(deliverylog.MayRepeat):
 			f.Expected = "at least 1"
 			f.IsRight = counts[name] > 0
-		case first(own, model.WindowOver) >= 0:
+		case first(own, deliverylog.WindowOver) >= 0:
 			f.Expected = "1 in each dedup window"
 		case isEvent && !expected[name]:
 			f.Expected = "at most 1"
@@ -109,10 +110,10 @@ func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 // onlyAfterAck reports whether the first effect came from a delivery that began after an acknowledgement. A real broker would not have
 // made that delivery.
 func (n *narrator) onlyAfterAck(own []checker.ToldEvent, name string) bool {
-	ack := first(own, model.Acknowledged)
-	effect := slices.IndexFunc(own, func(e checker.ToldEvent) bool { return n.effects[e.DeliveryEvent] > 0 && e.Detail == name })
+	ack := first(own, deliverylog.Acknowledged)
+	effect := slices.IndexFunc(own, func(e checker.ToldEvent) bool { return n.effects[e.Event] > 0 && e.Detail == name })
 	return ack >= 0 && effect >= 0 && slices.ContainsFunc(own[ack:], func(e checker.ToldEvent) bool {
-		return e.What == model.Delivered && e.Delivery == own[effect].Delivery
+		return e.What == deliverylog.Delivered && e.Delivery == own[effect].Delivery
 	})
 }
 
@@ -122,28 +123,28 @@ func (n *narrator) ends(own []checker.ToldEvent) (findings []finding) {
 		e := &own[i]
 		f := finding{What: cmp.Or(n.messages[e.Message], "the message"), Found: strings.TrimPrefix(wordsOf(e), inTheEnd)}
 		switch e.What {
-		case model.GivenUp:
+		case deliverylog.GivenUp:
 			f.Expected, f.Found = "acknowledged", "the handler still returns an error"
-		case model.DeliveryIsStuck:
+		case deliverylog.DeliveryIsStuck:
 			f.What, f.Expected = "the handler", "returns when its context ends"
-		case model.LoopPanicked:
+		case deliverylog.LoopPanicked:
 			f.What, f.Expected = "the loop", "survives the panic"
-		case model.LoopStalled:
+		case deliverylog.LoopStalled:
 			f.Expected, f.Found = "handled within "+visible(e.Detail), "not handled in that time"
-		case model.EndsPassed:
+		case deliverylog.EndsPassed:
 			f.Expected = "done only after its effect"
-		case model.EndsWaiting, model.EndsDropped:
+		case deliverylog.EndsWaiting, deliverylog.EndsDropped:
 			f.Expected = "handled or put aside"
-		case model.Unacknowledged:
+		case deliverylog.Unacknowledged:
 			f.Expected = "acknowledged"
-		case model.EndsRepeated:
+		case deliverylog.EndsRepeated:
 			f.Expected = "put aside once"
-		case model.EndsElsewhere:
+		case deliverylog.EndsElsewhere:
 			f.Expected = "handled"
 		default:
 			continue
 		}
-		isWrongOnlyIfLost := e.What == model.EndsPassed || e.What == model.EndsElsewhere
+		isWrongOnlyIfLost := e.What == deliverylog.EndsPassed || e.What == deliverylog.EndsElsewhere
 		if isWrongOnlyIfLost && n.reason.Invariant != model.NoLostEffect {
 			continue
 		}
@@ -159,9 +160,9 @@ func (n *narrator) publications(own []checker.ToldEvent) []finding {
 	var copies []string
 	for i := range own {
 		e := &own[i]
-		if e.What == model.EndsPublished {
+		if e.What == deliverylog.EndsPublished {
 			copies = append(copies, placeOf(e))
-		} else if e.What == model.PublishedAs && len(copies) > 0 && n.reason.Invariant == model.EventIDKept {
+		} else if e.What == deliverylog.PublishedAs && len(copies) > 0 && n.reason.Invariant == model.EventIDKept {
 			copies[len(copies)-1] += " with " + visible(e.Detail)
 		}
 	}
@@ -170,7 +171,7 @@ func (n *narrator) publications(own []checker.ToldEvent) []finding {
 		Expected: "published, because it was committed",
 		Found:    cmp.Or(strings.Join(copies, "; "), "no copy at the broker"),
 	}
-	stalled := first(own, model.LoopStalled)
+	stalled := first(own, deliverylog.LoopStalled)
 	switch {
 	case n.reason.Invariant == model.NoPhantomEvent:
 		f.Expected = "no copy, because it was never committed"
@@ -190,10 +191,10 @@ func placeOf(e *checker.ToldEvent) string {
 // order lists the messages that have the same key as the violated one. For a loop they are in the order of their effects, and for a
 // relay in the order at the broker.
 func (n *narrator) order(own []checker.ToldEvent) []finding {
-	stepWithKey := model.Published
+	stepWithKey := deliverylog.Published
 	expected := "effects in the order of the messages"
 	if n.log.OfRelay() {
-		stepWithKey = model.Delivered
+		stepWithKey = deliverylog.Delivered
 		expected = "one partition, in the order of the commits"
 	}
 	at := first(own, stepWithKey)
@@ -210,9 +211,9 @@ func (n *narrator) order(own []checker.ToldEvent) []finding {
 			sameKey[e.Message] = e.Detail == key
 		case !sameKey[e.Message]:
 			continue
-		case e.What == model.EndsPublished:
+		case e.What == deliverylog.EndsPublished:
 			found = append(found, n.message(e.Message)+" "+placeOf(e))
-		case n.effects[e.DeliveryEvent] > 0 && !slices.Contains(found, n.message(e.Message)):
+		case n.effects[e.Event] > 0 && !slices.Contains(found, n.message(e.Message)):
 			found = append(found, n.message(e.Message))
 		}
 	}

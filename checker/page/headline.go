@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // part is a piece of a sentence. Quoted is a message id, and Call the number of a call that it links to.
@@ -32,7 +33,7 @@ func tagOf(r *checker.Report) string {
 	switch {
 	case r.Verdict != checker.Violated || len(r.Reasons) == 0:
 		return strings.ToUpper(string(r.Verdict))
-	case model.IsDeliveryLog(r.History):
+	case deliverylog.IsLog(r.History):
 		return r.Reasons[0].Wrong
 	}
 	return string(r.Reasons[0].Invariant)
@@ -44,7 +45,7 @@ func nameOf(r *checker.Report) string {
 	if r.Test != "" && r.Test != r.Store {
 		names = append(names, readable(r.Test))
 	}
-	if model.IsDeliveryLog(r.History) && len(r.Reasons) > 0 {
+	if deliverylog.IsLog(r.History) && len(r.Reasons) > 0 {
 		names = append(names, string(r.Reasons[0].Invariant))
 	}
 	return strings.Join(names, " · ")
@@ -67,7 +68,7 @@ func headline(r *checker.Report, t *timeline, f *failure) []part {
 		return []part{{Text: "The checker could not decide in time."}}
 	case r.Verdict != checker.Violated || len(r.Reasons) == 0:
 		return []part{{Text: "This run does not show enough."}}
-	case model.IsDeliveryLog(r.History):
+	case deliverylog.IsLog(r.History):
 		return []part{{Text: withoutFinding(r.Reasons[0].Sentence, f)}}
 	}
 	first := &r.Reasons[0]
@@ -144,7 +145,7 @@ func why(r *checker.Report) []sentence {
 		}
 		return append(all, plain(amounts(r)))
 	}
-	isLog := model.IsDeliveryLog(r.History)
+	isLog := deliverylog.IsLog(r.History)
 	for i := range r.Reasons {
 		w := &r.Reasons[i]
 		if i > 0 {

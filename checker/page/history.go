@@ -11,20 +11,22 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // searchTime limits how long the page looks for the order of overlapping calls. Without an order it shows no records.
 const searchTime = 200 * time.Millisecond
 
 // ofHistory draws the calls of a store.
-func ofHistory(h *model.History, reasons []checker.Reason) *timeline {
+func ofHistory(h *history.History, reasons []checker.Reason) *timeline {
 	t := &timeline{Lane: "w"}
 	numbers := map[model.Key]int{}
 	for _, f := range h.Faults {
 		t.Faults = append(t.Faults, fault{readable(f.Name), readable(f.Detail), f.Worker, f.From, f.To})
 	}
 	quoted := quotedText()
-	events := h.Events()
+	events := spec.EventsOf(h)
 	for i := range events {
 		e := &events[i]
 		c := call{
@@ -68,7 +70,7 @@ func requote(s string) string {
 }
 
 // timeOf returns when an operation was called, by the clock that decides about leases.
-func timeOf(h *model.History, o *model.Operation) *int64 {
+func timeOf(h *history.History, o *history.Operation) *int64 {
 	at := cmp.Or(o.Now, o.CalledAt)
 	if at == model.NoInstant {
 		return nil
@@ -78,7 +80,7 @@ func timeOf(h *model.History, o *model.Operation) *int64 {
 }
 
 // answer returns the answer in a few words, and whether the call was refused or its outcome is unknown.
-func answer(h *model.History, o *model.Operation) (words, outcome string) {
+func answer(h *history.History, o *history.Operation) (words, outcome string) {
 	a := &o.Answer
 	switch {
 	case o.Kind == model.ServerCrash:
@@ -99,7 +101,7 @@ func answer(h *model.History, o *model.Operation) (words, outcome string) {
 		return "not claimed: " + readable(string(a.State)), "refused"
 	}
 	words = "ok"
-	if printed := strings.Fields(h.PrintAnswer(o)); len(printed) > 1 && !strings.Contains(printed[1], "=") && printed[1] != model.UnseenAnswer {
+	if printed := strings.Fields(h.PrintAnswer(o)); len(printed) > 1 && !strings.Contains(printed[1], "=") && printed[1] != history.UnseenAnswer {
 		words = strings.ReplaceAll(printed[1], "-", " ") // the word for the bool that the method returned
 		if !a.Yes {
 			outcome = "refused"
@@ -109,10 +111,10 @@ func answer(h *model.History, o *model.Operation) (words, outcome string) {
 }
 
 // addRecords follows the records, so that each call shows what its record was.
-func (t *timeline) addRecords(h *model.History, numbers map[model.Key]int) {
+func (t *timeline) addRecords(h *history.History, numbers map[model.Key]int) {
 	judge := checker.Judge{Timeout: searchTime}
 	places := map[state]int{}
-	place := func(p model.Possible) int {
+	place := func(p spec.Possible) int {
 		s := inWords(h, p)
 		at, known := places[s]
 		if !known {
@@ -128,8 +130,8 @@ func (t *timeline) addRecords(h *model.History, numbers map[model.Key]int) {
 }
 
 // inWords describes a record. If several states are possible, each field lists what it can be.
-func inWords(h *model.History, p model.Possible) state {
-	field := func(of func(model.KeyState) string) string {
+func inWords(h *history.History, p spec.Possible) state {
+	field := func(of func(spec.KeyState) string) string {
 		var all []string
 		for _, s := range p {
 			if text := of(s); text != "" && !slices.Contains(all, text) {
@@ -139,26 +141,26 @@ func inWords(h *model.History, p model.Possible) state {
 		return strings.Join(all, " or ")
 	}
 	return state{
-		State: field(func(s model.KeyState) string { return cmp.Or(string(s.State), "absent") }),
-		Claim: field(func(s model.KeyState) string {
+		State: field(func(s spec.KeyState) string { return cmp.Or(string(s.State), "absent") }),
+		Claim: field(func(s spec.KeyState) string {
 			if s.Claim == 0 {
 				return ""
 			}
 			return fmt.Sprintf("#%d", s.Claim)
 		}),
-		Attempts: field(func(s model.KeyState) string {
+		Attempts: field(func(s spec.KeyState) string {
 			if s.Attempts == 0 || h.Contract.WithDefaults().NoAttempts {
 				return ""
 			}
 			return strconv.Itoa(s.Attempts)
 		}),
-		Lease: field(func(s model.KeyState) string { return shownSpan(h, s.LeaseUntil(h)) }),
-		Done:  field(func(s model.KeyState) string { return shownSpan(h, s.DoneAt(h)) }),
+		Lease: field(func(s spec.KeyState) string { return shownSpan(h, s.LeaseUntil(h)) }),
+		Done:  field(func(s spec.KeyState) string { return shownSpan(h, s.DoneAt(h)) }),
 	}
 }
 
 // storyOf lists the calls that show the first violation: those that the report names, and all others for the same message.
-func storyOf(h *model.History, reasons []checker.Reason) []int {
+func storyOf(h *history.History, reasons []checker.Reason) []int {
 	if len(reasons) == 0 {
 		return nil
 	}

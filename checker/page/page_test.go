@@ -14,12 +14,13 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // staleOwner is a report in which a worker completes a message that it had lost.
 func staleOwner(t *testing.T, id string) *checker.Report {
 	t.Helper()
-	h, err := model.Parse(strings.ReplaceAll(`effectonce history 1
+	h, err := history.Parse(strings.ReplaceAll(`effectonce history 1
 store "shop"
 scenario ""
 seed 0

@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // rail is the bracket along the rows of one transaction.
 type rail struct {
 	worker, transaction int
 	from, to            int // rows
-	fate                model.Writes
+	fate                deliverylog.Writes
 }
 
 // rails has the brackets of a sequence. Transactions of one worker that overlap lie on different tracks.
@@ -21,7 +21,7 @@ type rails struct {
 	tracks map[int][][]*rail // by worker; each track is in the order of the rows
 }
 
-func railsOf(steps []checker.ToldEvent, fates map[int]model.Writes) rails {
+func railsOf(steps []checker.ToldEvent, fates map[int]deliverylog.Writes) rails {
 	var inOrder []*rail
 	byTransaction := map[int]*rail{}
 	for i := range steps {
@@ -62,21 +62,21 @@ func (r *rail) extend(steps []checker.ToldEvent) {
 		switch {
 		case e.Folds > 0:
 			return
-		case e.What == model.ServerCrashed, e.What == model.WorkerCrashed && e.Worker == r.worker:
+		case e.What == deliverylog.ServerCrashed, e.What == deliverylog.WorkerCrashed && e.Worker == r.worker:
 			r.to = i
 			if !strings.HasPrefix(strings.ToUpper(last.Text), "COMMIT") {
-				r.fate = model.RolledBack
+				r.fate = deliverylog.RolledBack
 			}
 			return
 		case e.Worker != r.worker || e.Message != last.Message:
 			continue
-		case e.Delivery != last.Delivery, e.What == model.Acknowledged, e.What == model.HandlerError:
+		case e.Delivery != last.Delivery, e.What == deliverylog.Acknowledged, e.What == deliverylog.HandlerError:
 			return // the delivery is over
 		case e.Connection > 0 && e.Connection == last.Connection:
 			return // the connection has gone on without the transaction
 		}
 		r.to = i
-		if e.What == model.LostRequest || e.What == model.LostReply || e.What == model.NetworkBroken {
+		if e.What == deliverylog.LostRequest || e.What == deliverylog.LostReply || e.What == deliverylog.NetworkBroken {
 			return
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestOnlyServerTimesAreRounded(t *testing.T) {
@@ -12,7 +13,7 @@ func TestOnlyServerTimesAreRounded(t *testing.T) {
 		model.ServerClock: "2m1.953s…2m2.054s or 0s or later",
 		model.CallerClock: exact,
 	} {
-		h := &model.History{Contract: model.Contract{Clock: clock}}
+		h := &history.History{Contract: model.Contract{Clock: clock}}
 		if got := shownSpan(h, exact); got != want {
 			t.Errorf("%v: got %q, want %q", clock, got, want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // failure is the body of the page for a handler, a loop or a relay.
@@ -55,27 +56,27 @@ type lane struct {
 
 // narrator lays out the steps of a log. It keeps facts about the whole log, because a sequence may show only a part of it.
 type narrator struct {
-	log      *model.DeliveryLog
+	log      *deliverylog.Log
 	told     []checker.ToldEvent
 	reason   checker.Reason
-	anchored map[delivery]bool           // the deliveries that have their #call-N already
-	calls    map[delivery]int            // the numbers of deliveries, as they began
-	effects  map[model.DeliveryEvent]int // 1 for a message's first effect of that name, 2 for its repeat
-	messages map[int]string              // the names of a loop's messages, such as "offset 2"
-	fates    map[int]model.Writes        // by transaction
+	anchored map[delivery]bool          // the deliveries that have their #call-N already
+	calls    map[delivery]int           // the numbers of deliveries, as they began
+	effects  map[deliverylog.Event]int  // 1 for a message's first effect of that name, 2 for its repeat
+	messages map[int]string             // the names of a loop's messages, such as "offset 2"
+	fates    map[int]deliverylog.Writes // by transaction
 }
 
 type delivery struct{ message, number int }
 
-func deliveryOf(e *model.DeliveryEvent) delivery { return delivery{e.Message, e.Delivery} }
+func deliveryOf(e *deliverylog.Event) delivery { return delivery{e.Message, e.Delivery} }
 
-func begins(e *model.DeliveryEvent) bool {
-	return e.Delivery > 0 && (e.What == model.Delivered || e.What == model.JobBegins)
+func begins(e *deliverylog.Event) bool {
+	return e.Delivery > 0 && (e.What == deliverylog.Delivered || e.What == deliverylog.JobBegins)
 }
 
 // newFailure reads the delivery log in a report.
 func newFailure(r *checker.Report) (*failure, error) {
-	l, err := model.ParseDeliveryLog(r.History)
+	l, err := deliverylog.Parse(r.History)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (f *failure) setPrefix(prefix string) {
 	}
 }
 
-func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {
+func newNarrator(l *deliverylog.Log, told []checker.ToldEvent) *narrator {
 	n := &narrator{
 		log:      l,
 		told:     told,
@@ -113,14 +114,14 @@ func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {
 		calls:    map[delivery]int{},
 		effects:  numberEffects(l),
 		messages: map[int]string{},
-		fates:    map[int]model.Writes{},
+		fates:    map[int]deliverylog.Writes{},
 	}
 	for i := range told {
 		e := &told[i]
 		switch {
-		case begins(&e.DeliveryEvent):
-			n.calls[deliveryOf(&e.DeliveryEvent)] = len(n.calls) + 1
-		case e.What == model.Published:
+		case begins(&e.Event):
+			n.calls[deliveryOf(&e.Event)] = len(n.calls) + 1
+		case e.What == deliverylog.Published:
 			n.messages[e.Message], _, _ = strings.Cut(e.Text, " is ") // its offset, which the headline names
 		case e.Transaction > 0 && e.Writes != "":
 			n.fates[e.Transaction] = e.Writes
@@ -131,7 +132,7 @@ func newNarrator(l *model.DeliveryLog, told []checker.ToldEvent) *narrator {
 
 // numberEffects counts the repeats of each effect. A delivery may write its effect more often than it commits it, because of a retry.
 // Then its last writes count.
-func numberEffects(l *model.DeliveryLog) map[model.DeliveryEvent]int {
+func numberEffects(l *deliverylog.Log) map[deliverylog.Event]int {
 	type ofDelivery struct {
 		delivery
 		name string
@@ -140,9 +141,9 @@ func numberEffects(l *model.DeliveryLog) map[model.DeliveryEvent]int {
 	for _, e := range l.Events {
 		effect := ofDelivery{deliveryOf(&e), e.Detail}
 		switch e.What {
-		case model.EffectWritten:
+		case deliverylog.EffectWritten:
 			uncommitted[effect]++
-		case model.CommittedEffect:
+		case deliverylog.CommittedEffect:
 			uncommitted[effect]--
 		}
 	}
@@ -152,13 +153,13 @@ func numberEffects(l *model.DeliveryLog) map[model.DeliveryEvent]int {
 		name    string
 	}
 	counts := map[ofMessage]int{}
-	numbers := map[model.DeliveryEvent]int{}
+	numbers := map[deliverylog.Event]int{}
 	for _, e := range l.Events {
 		write := ofDelivery{deliveryOf(&e), e.Detail}
 		switch {
-		case e.What == model.EffectWritten && uncommitted[write] > 0:
+		case e.What == deliverylog.EffectWritten && uncommitted[write] > 0:
 			uncommitted[write]--
-		case e.What == model.EffectWritten, e.What == model.EffectApplied, e.What == model.KeyedEffect:
+		case e.What == deliverylog.EffectWritten, e.What == deliverylog.EffectApplied, e.What == deliverylog.KeyedEffect:
 			effect := ofMessage{e.Message, e.Detail}
 			counts[effect]++
 			numbers[e] = counts[effect]
@@ -188,7 +189,7 @@ func stepsOf(told []checker.ToldEvent) (steps []checker.ToldEvent) {
 }
 
 func isSameCommit(e, before *checker.ToldEvent) bool {
-	if e.What != model.OffsetCommitted || before.What != model.OffsetCommitted {
+	if e.What != deliverylog.OffsetCommitted || before.What != deliverylog.OffsetCommitted {
 		return false
 	}
 	samePlace := e.Partition == before.Partition && e.Offset == before.Offset
@@ -196,11 +197,11 @@ func isSameCommit(e, before *checker.ToldEvent) bool {
 }
 
 // workerWord is the word before the number of a worker.
-func workerWord(l *model.DeliveryLog) string {
+func workerWord(l *deliverylog.Log) string {
 	switch {
 	case l.OfRelay():
 		return "process "
-	case l.OfLoop() || l.Has(model.InLoop):
+	case l.OfLoop() || l.Has(deliverylog.InLoop):
 		return "consumer "
 	}
 	return "worker "
@@ -208,7 +209,7 @@ func workerWord(l *model.DeliveryLog) string {
 
 func concernsAll(e *checker.ToldEvent) bool {
 	switch e.What {
-	case model.TimePasses, model.WindowOver, model.ServerCrashed, model.ServerLostData:
+	case deliverylog.TimePasses, deliverylog.WindowOver, deliverylog.ServerCrashed, deliverylog.ServerLostData:
 		return true
 	}
 	return e.Worker == 0
@@ -228,8 +229,8 @@ func (n *narrator) sequence(steps []checker.ToldEvent) *sequence {
 	for i := range steps {
 		e := &steps[i]
 		r := n.row(e)
-		d := deliveryOf(&e.DeliveryEvent)
-		if begins(&e.DeliveryEvent) && !n.anchored[d] {
+		d := deliveryOf(&e.Event)
+		if begins(&e.Event) && !n.anchored[d] {
 			r.Call = n.calls[d]
 			n.anchored[d] = true
 		}
@@ -244,7 +245,7 @@ func (n *narrator) sequence(steps []checker.ToldEvent) *sequence {
 		}
 		if e.Delivery > 0 && !concernsAll(e) {
 			last := lastMessage[e.Worker]
-			if last > 0 && last != e.Message && !begins(&e.DeliveryEvent) {
+			if last > 0 && last != e.Message && !begins(&e.Event) {
 				r.Note = "for " + n.message(e.Message)
 			}
 			lastMessage[e.Worker] = e.Message
@@ -274,17 +275,17 @@ func (n *narrator) message(number int) string {
 }
 
 // concerns reports whether an event is about the message with the violation.
-func (n *narrator) concerns(e *model.DeliveryEvent) bool {
+func (n *narrator) concerns(e *deliverylog.Event) bool {
 	return fmt.Sprint("m", e.Message) == n.reason.MessageID
 }
 
 func (n *narrator) row(e *checker.ToldEvent) row {
 	r := row{At: shortTime(e.At), Via: e.Via, Text: wordsOf(e), Source: visible(e.Source)}
-	nth := n.effects[e.DeliveryEvent]
+	nth := n.effects[e.Event]
 	switch {
 	case e.Folds > 0:
 		r.Kind, r.Text = "fold", "… "+e.Text
-	case e.What == model.Statement:
+	case e.What == deliverylog.Statement:
 		r.Request = true
 		r.Text, r.Reply, _ = strings.Cut(e.Text, " → ")
 		r.Fate, r.Remark, _ = strings.Cut(e.Remark, ": ")
@@ -296,19 +297,19 @@ func (n *narrator) row(e *checker.ToldEvent) row {
 		if nth > 1 {
 			r.Remark = "for the " + ordinal(nth) + " time"
 		}
-		if nth > 1 && n.reason.Invariant == model.AtMostOneEffect && n.calls[deliveryOf(&e.DeliveryEvent)] == n.reason.WrongOperation {
+		if nth > 1 && n.reason.Invariant == model.AtMostOneEffect && n.calls[deliveryOf(&e.Event)] == n.reason.WrongOperation {
 			r.Kind = "effect wrong"
 		}
 	case e.IsWrong:
 		r.Kind, r.Label = "wrong", "wrong"
-	case e.What.IsFault() && e.Detail != model.EndOfTest:
+	case e.What.IsFault() && e.Detail != deliverylog.EndOfTest:
 		r.Kind, r.Label = "injected", "fault"
-	case begins(&e.DeliveryEvent):
+	case begins(&e.Event):
 		r.Kind = "begins"
-		if e.What == model.Delivered && e.Delivery > 1 {
+		if e.What == deliverylog.Delivered && e.Delivery > 1 {
 			r.Note = fmt.Sprint("delivery ", e.Delivery)
 		}
-	case e.What == model.EventCommitted:
+	case e.What == deliverylog.EventCommitted:
 		r.Kind = "effect"
 	}
 	if e.IsEvidence {
@@ -344,7 +345,7 @@ var (
 // wordsOf returns the text of an event for a page. The text for a terminal has capitals in place of colors, and cuts a long detail.
 // wordsOf undoes both.
 func wordsOf(e *checker.ToldEvent) string {
-	if e.What == model.Statement {
+	if e.What == deliverylog.Statement {
 		return e.Text
 	}
 	text := capitals.ReplaceAllStringFunc(strings.TrimPrefix(e.Text, "<- "), strings.ToLower)
@@ -375,12 +376,12 @@ func legendOf(steps []checker.ToldEvent) (legend []string) {
 	add("tx1: a transaction. Its bracket is solid if it committed, and dashed if it rolled back.", func(e checker.ToldEvent) bool {
 		return e.Transaction > 0
 	})
-	add("The kit injects each fault.", func(e checker.ToldEvent) bool { return e.What.IsFault() && e.Detail != model.EndOfTest })
+	add("The kit injects each fault.", func(e checker.ToldEvent) bool { return e.What.IsFault() && e.Detail != deliverylog.EndOfTest })
 	add("A worker that stands still is paused, as in a long garbage collection.", func(e checker.ToldEvent) bool {
-		return e.What == model.StandsBefore || e.What == model.StandsAfter
+		return e.What == deliverylog.StandsBefore || e.What == deliverylog.StandsAfter
 	})
 	add("A request on the way is held back until its worker goes on.", func(e checker.ToldEvent) bool {
-		return e.What == model.LateRequest && strings.Contains(e.Text, "request")
+		return e.What == deliverylog.LateRequest && strings.Contains(e.Text, "request")
 	})
 	return legend
 }

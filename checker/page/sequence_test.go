@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func judgedLog(t *testing.T, text string) (*checker.Report, *failure) {
 	t.Helper()
-	l, err := model.ParseDeliveryLog(text)
+	l, err := deliverylog.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,8 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // timeline is what the script draws of a store, and what a trace shows. Moments are numbers that order the calls and their answers.
@@ -88,14 +89,14 @@ func newTimeline(r *checker.Report) (*timeline, error) {
 	switch {
 	case r.History == "":
 		return nil, nil
-	case model.IsDeliveryLog(r.History):
-		l, err := model.ParseDeliveryLog(r.History)
+	case deliverylog.IsLog(r.History):
+		l, err := deliverylog.Parse(r.History)
 		if err != nil {
 			return nil, err
 		}
 		return ofDeliveries(l), nil
 	default:
-		h, err := model.Parse(r.History)
+		h, err := history.Parse(r.History)
 		if err != nil {
 			return nil, err
 		}

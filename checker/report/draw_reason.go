@@ -5,13 +5,14 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // firstLine sums a violation up. Kept plans store it, so it is never wrapped.
-func (r *Reason) firstLine(history string) string {
+func (r *Reason) firstLine(printed string) string {
 	switch {
-	case model.IsDeliveryLog(history):
+	case deliverylog.IsLog(printed):
 		return wording.Printable(r.Wrong + ": " + r.Sentence)
 	case r.Headline != "":
 		return wording.Printable(r.Headline)
@@ -24,15 +25,15 @@ func (r *Reason) violatedInvariant() string {
 }
 
 // draw returns the steps of a violation, and what they show. Another program may have written the history, so it may be unreadable.
-func (r *Reason) draw(history string) (picture, facts string) {
-	if model.IsDeliveryLog(history) {
-		l, err := model.ParseDeliveryLog(history)
+func (r *Reason) draw(printed string) (picture, facts string) {
+	if deliverylog.IsLog(printed) {
+		l, err := deliverylog.Parse(printed)
 		if err != nil {
 			return wording.Paragraph(indent, "the deliveries in the report cannot be read: "+err.Error()), r.Shows
 		}
 		return tell.DrawStory(l, r.toTell()), r.Shows
 	}
-	picture, facts = r.drawCalls(history)
+	picture, facts = r.drawCalls(printed)
 	if r.MessageID != "" || r.Consumer != "" {
 		key := fmt.Sprintf(`(consumer "%s", message "%s")`, wording.Short(r.Consumer), wording.Short(r.MessageID))
 		picture += indent + "  " + wording.Printable(key) + "\n" // not wrapped, because spaces can be the point of a key
@@ -40,8 +41,8 @@ func (r *Reason) draw(history string) (picture, facts string) {
 	return picture, facts
 }
 
-func (r *Reason) drawCalls(history string) (picture, facts string) {
-	h, err := model.Parse(history)
+func (r *Reason) drawCalls(printed string) (picture, facts string) {
+	h, err := history.Parse(printed)
 	if err != nil {
 		return wording.Paragraph(indent, "the history in the report cannot be read: "+err.Error()), r.Sentence
 	}

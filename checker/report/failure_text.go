@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Explain describes the result for the person who has to fix the code. For a violation it prints the steps with a mark at the wrong
@@ -105,7 +106,7 @@ func (p *printer) result(r *Report) {
 		}
 		p.steps(reason, r.History)
 		p.remedy(reason, Finding{})
-		if model.IsDeliveryLog(r.History) {
+		if deliverylog.IsLog(r.History) {
 			p.paragraph(indent, fmt.Sprintf("(violated invariant: %s)", reason.Invariant))
 		}
 	}
@@ -136,7 +137,7 @@ func (p *printer) group(group []NumberedFinding) {
 			p.WriteByte('\n')
 			finding = Finding{}
 		}
-		if model.IsDeliveryLog(history) {
+		if deliverylog.IsLog(history) {
 			p.paragraph(indent, reason.Sentence)
 		} else {
 			p.paragraph(indent, reason.violatedInvariant())
@@ -151,7 +152,7 @@ func (p *printer) group(group []NumberedFinding) {
 // heading names the invariant, unless the next line does.
 func (f NumberedFinding) heading() string {
 	reason := f.reason()
-	if f.Evidence == nil || !model.IsDeliveryLog(f.Evidence.History) {
+	if f.Evidence == nil || !deliverylog.IsLog(f.Evidence.History) {
 		return cmp.Or(f.Title(), reason.Headline, string(f.Invariant), string(reason.Invariant), "a limit of the store")
 	}
 	return fmt.Sprintf("%s [%s]", cmp.Or(f.Title(), reason.Wrong), reason.Invariant)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // The gate and other programs read these fields. Adding a field is fine, removing or renaming one breaks them.
@@ -76,7 +77,7 @@ func TestReportWithUnreadableHistoryIsExplained(t *testing.T) {
 	if got := r.Explain(); !strings.HasPrefix(got, "violated invariant DoneStaysDone: s\n") || !strings.HasSuffix(got, "(consumer \"c\", message \"m\")\n\n   so\n") || !strings.Contains(got, "cannot be read") {
 		t.Errorf("%s", got)
 	}
-	r.History = (&model.History{Store: "s"}).Print()
+	r.History = (&history.History{Store: "s"}).Print()
 	if got := r.Explain(); !strings.HasPrefix(got, "violated invariant DoneStaysDone") {
 		t.Errorf("%s", got)
 	}

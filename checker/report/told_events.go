@@ -3,15 +3,15 @@ package report
 import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // ToldEvent is an event of a log, in a few words.
 type ToldEvent struct {
-	model.DeliveryEvent // of a loop: a delivery has the offset of its message, too
-	Text                string
-	IsEffect            bool // an effect that really happened
-	IsWrong             bool // the commit that lost the message
+	deliverylog.Event // of a loop: a delivery has the offset of its message, too
+	Text              string
+	IsEffect          bool // an effect that really happened
+	IsWrong           bool // the commit that lost the message
 	// IsEvidence says that the verdict rests on this statement or failed effect. Only [TellStory] sets it.
 	IsEvidence bool
 	// IsCheck says that the kit only delivered the message once more, and that nothing happened.
@@ -31,11 +31,11 @@ func (e *ToldEvent) Line() string {
 }
 
 // TellDeliveries says in a few words what each event of a log is. An event without a text says nothing that a reader needs.
-func TellDeliveries(l *model.DeliveryLog) []ToldEvent { return toldEvents(tell.Events(l)) }
+func TellDeliveries(l *deliverylog.Log) []ToldEvent { return toldEvents(tell.Events(l)) }
 
 // TellStory returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
 // which has Folds.
-func TellStory(l *model.DeliveryLog, reason *Reason) []ToldEvent {
+func TellStory(l *deliverylog.Log, reason *Reason) []ToldEvent {
 	return toldEvents(tell.Story(l, reason.toTell()))
 }
 
@@ -44,15 +44,15 @@ func toldEvents(steps []messagelog.Step) []ToldEvent {
 	events := make([]ToldEvent, len(steps))
 	for i, s := range steps {
 		events[i] = ToldEvent{
-			DeliveryEvent: s.DeliveryEvent,
-			Text:          s.Text,
-			IsEffect:      s.IsEffect,
-			IsWrong:       s.IsWrong,
-			IsEvidence:    s.IsEvidence,
-			IsCheck:       s.IsCheck,
-			Via:           s.Via,
-			Remark:        s.Remark,
-			Folds:         s.Folds,
+			Event:      s.Event,
+			Text:       s.Text,
+			IsEffect:   s.IsEffect,
+			IsWrong:    s.IsWrong,
+			IsEvidence: s.IsEvidence,
+			IsCheck:    s.IsCheck,
+			Via:        s.Via,
+			Remark:     s.Remark,
+			Folds:      s.Folds,
 		}
 	}
 	return events

@@ -5,7 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Withdrawn is a violation that a delivery log shows, but that may have a cause outside the code under test.
@@ -20,7 +20,7 @@ type Withdrawn struct {
 // Explain draws the steps. It gives no remedy, because the code may be right.
 func (w *Withdrawn) Explain() string {
 	text := "Seen, but not held against the code: " + wording.Printable(w.Reason.Sentence) + "\n\n"
-	l, err := model.ParseDeliveryLog(w.History)
+	l, err := deliverylog.Parse(w.History)
 	if err != nil {
 		return text + "Its steps cannot be read: " + err.Error() + "\n"
 	}
@@ -36,7 +36,7 @@ func (r *Report) KeepEvidence(of *Report) {
 	for i := range of.Withdrawn {
 		r.keep(&of.Withdrawn[i])
 	}
-	if len(of.Reasons) > 0 && model.IsDeliveryLog(of.History) {
+	if len(of.Reasons) > 0 && deliverylog.IsLog(of.History) {
 		r.keep(&Withdrawn{Reason: of.Reasons[0], Plan: of.Plan, History: of.History})
 	}
 }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
-// blockedMessage returns the first message that no worker could get within its dedup window; see [model.Operation.Blocked].
-func blockedMessage(rules *model.Rules, events []model.Event) *report.Reason {
-	at := slices.IndexFunc(events, func(e model.Event) bool { return e.Blocked })
+// blockedMessage returns the first message that no worker could get within its dedup window; see [history.Operation.Blocked].
+func blockedMessage(rules *spec.Rules, events []spec.Event) *report.Reason {
+	at := slices.IndexFunc(events, func(e spec.Event) bool { return e.Blocked })
 	if at < 0 || rules.Accepts(model.CrashBlocksMessage) {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 const (
@@ -34,7 +35,7 @@ func (b *timeBudget) next() time.Duration { return max(min(b.key, b.left), min(b
 
 // placedOperation is one operation as porcupine puts it into an order.
 type placedOperation struct {
-	*model.Event
+	*spec.Event
 	// optional operations may not have happened: calls of unknown outcome, and further visits of one Prune to the same
 	// record. The search places them only where they change something, and all others at the very end. If it tried
 	// "this had no effect" at every position, it would not terminate.
@@ -45,7 +46,7 @@ type placedOperation struct {
 
 // partialOrder is an order of some operations, last one first, with the states that it leads to.
 type partialOrder struct {
-	states model.Possible
+	states spec.Possible
 	hash   uint64
 	last   *placedOperation
 	idle   bool // the last operation had no effect
@@ -59,24 +60,24 @@ type partialOrder struct {
 // orderSearch is one run of porcupine. It keeps the longest order itself, because porcupine reports it only at many
 // times the cost. It also keeps the states in which the suspect was refused.
 type orderSearch struct {
-	rules   *model.Rules
+	rules   *spec.Rules
 	seed    maphash.Seed
 	needed  int
 	longest *partialOrder
-	buffer  []model.KeyState
+	buffer  []spec.KeyState
 	bound   *lostCallBound // nil: none
 
-	suspect   *model.Event
+	suspect   *spec.Event
 	refusedAt int // the number of needed operations in the orders that refusedIn comes from
-	refusedIn model.Possible
+	refusedIn spec.Possible
 }
 
 // run looks for an order of a key's operations that explains all answers. Each operation takes effect within its
 // interval. A call of unknown outcome can take effect until it was closed, or never.
 //
 // If the result is porcupine.Unknown, do not read the search: porcupine may still be running.
-func (s *orderSearch) run(events []*model.Event, timeout time.Duration) porcupine.CheckResult {
-	start := &partialOrder{states: model.Fresh()}
+func (s *orderSearch) run(events []*spec.Event, timeout time.Duration) porcupine.CheckResult {
+	start := &partialOrder{states: spec.Fresh()}
 	s.longest = start
 	s.seed = maphash.MakeSeed()
 	return porcupine.CheckOperationsTimeout(porcupine.Model{
@@ -87,7 +88,7 @@ func (s *orderSearch) run(events []*model.Event, timeout time.Duration) porcupin
 	}, s.place(events), timeout)
 }
 
-func (s *orderSearch) place(events []*model.Event) []porcupine.Operation {
+func (s *orderSearch) place(events []*spec.Event) []porcupine.Operation {
 	operations := make([]porcupine.Operation, 0, len(events))
 	add := func(in placedOperation) {
 		o := porcupine.Operation{ClientId: in.Worker, Input: &in, Call: in.Call, Return: end(in.Event)}
@@ -110,7 +111,7 @@ func (s *orderSearch) place(events []*model.Event) []porcupine.Operation {
 }
 
 // optional reports whether nothing shows that the operation took effect.
-func optional(e *model.Event) bool {
+func optional(e *spec.Event) bool {
 	lost := e.Return == 0 || e.Answer.Outcome == model.Unknown && e.Fault != 0
 	return lost && !e.Applied && e.Rows <= 0
 }
@@ -152,7 +153,7 @@ func (s *orderSearch) keepLongest(o *partialOrder) *partialOrder {
 }
 
 // after returns the states after an operation. It returns none if the operation cannot come next.
-func (s *orderSearch) after(now *partialOrder, in *placedOperation) model.Possible {
+func (s *orderSearch) after(now *partialOrder, in *placedOperation) spec.Possible {
 	switch {
 	case !in.optional:
 		return now.states.Next(s.rules, in.Event)
@@ -163,8 +164,8 @@ func (s *orderSearch) after(now *partialOrder, in *placedOperation) model.Possib
 }
 
 // changedBy returns the states that an optional operation changes, after the change.
-func (s *orderSearch) changedBy(states model.Possible, in *placedOperation) model.Possible {
-	var changed model.Possible
+func (s *orderSearch) changedBy(states spec.Possible, in *placedOperation) spec.Possible {
+	var changed spec.Possible
 	for i := range states {
 		if in.times > 0 {
 			s.buffer = s.rules.StepOptional(s.buffer[:0], states[i], in.Event)
@@ -206,8 +207,8 @@ func (s *orderSearch) keepRefused(by *partialOrder) {
 }
 
 // fitsOrderOfCalls tries the order with which porcupine would begin. Most keys fit it, and starting a search costs more than they do.
-func (j *Judge) fitsOrderOfCalls(rules *model.Rules, g *keyGroup, out *Judgement) bool {
-	now, spare := model.Fresh(), model.Possible(nil)
+func (j *Judge) fitsOrderOfCalls(rules *spec.Rules, g *keyGroup, out *Judgement) bool {
+	now, spare := spec.Fresh(), spec.Possible(nil)
 	placed, order := make([]placedOperation, len(g.events)), make([]*placedOperation, len(g.events))
 	for i, e := range g.events {
 		if now, spare = now.NextInto(spare, rules, e), now; len(now) == 0 || optional(e) {
@@ -220,7 +221,7 @@ func (j *Judge) fitsOrderOfCalls(rules *model.Rules, g *keyGroup, out *Judgement
 }
 
 // checkConcurrent checks a key whose operations overlapped.
-func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement) (*violation, string) {
+func (j *Judge) checkConcurrent(rules *spec.Rules, g *keyGroup, out *Judgement) (*violation, string) {
 	s := orderSearch{rules: rules}
 	result, limit := j.search(&s, g.key, g.events)
 	switch result {
@@ -238,7 +239,7 @@ func (j *Judge) checkConcurrent(rules *model.Rules, g *keyGroup, out *Judgement)
 	return j.firstUnexplained(rules, g), ""
 }
 
-func (j *Judge) search(s *orderSearch, key model.Key, events []*model.Event) (porcupine.CheckResult, string) {
+func (j *Judge) search(s *orderSearch, key model.Key, events []*spec.Event) (porcupine.CheckResult, string) {
 	timeout := j.budget.next()
 	began := time.Now()
 	if j.timeLeft != nil {
@@ -278,9 +279,9 @@ func (o *partialOrder) operations() []*placedOperation {
 
 // firstUnexplained returns the operation that a failure points at. Until its answer came, the history had an
 // explanation.
-func (j *Judge) firstUnexplained(rules *model.Rules, g *keyGroup) *violation {
+func (j *Judge) firstUnexplained(rules *spec.Rules, g *keyGroup) *violation {
 	var moments []int64
-	of := map[int64]*model.Event{}
+	of := map[int64]*spec.Event{}
 	for _, e := range g.events {
 		for _, moment := range []int64{answeredAt(e), end(e)} {
 			moments = append(moments, moment)
@@ -315,7 +316,7 @@ func (j *Judge) firstUnexplained(rules *model.Rules, g *keyGroup) *violation {
 }
 
 // end returns the last moment at which the operation can take effect.
-func end(e *model.Event) int64 {
+func end(e *spec.Event) int64 {
 	if end := e.End(); end != 0 {
 		return end
 	}

@@ -5,17 +5,19 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // wrongEffect returns the first effect in the ledger that differs from the one that was committed: another account,
 // amount or message, or an ID that no call used. The number of effects per message is checked elsewhere, with the
 // calls.
-func wrongEffect(h *model.History, rules *model.Rules, events []model.Event) *report.Reason {
+func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *report.Reason {
 	if rules.Excuses(model.BalanceKept) || len(h.Effects) == 0 {
 		return nil
 	}
-	calls := make(map[string]*model.Event, len(h.Effects))
-	last := map[model.Key]*model.Event{}
+	calls := make(map[string]*spec.Event, len(h.Effects))
+	last := map[model.Key]*spec.Event{}
 	for i := range events {
 		e := &events[i]
 		if e.Effect.ID != "" {
@@ -38,7 +40,7 @@ func wrongEffect(h *model.History, rules *model.Rules, events []model.Event) *re
 	return nil
 }
 
-func effectReason(e *model.Event, events []model.Event, sentence string) *report.Reason {
+func effectReason(e *spec.Event, events []spec.Event, sentence string) *report.Reason {
 	found := &violation{key: e.Key, event: e}
 	r := newReason(model.BalanceKept, found)
 	r.Sentence, r.Wrong = sentence, "the ledger has another effect"

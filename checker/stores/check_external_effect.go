@@ -5,11 +5,12 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // repeatedExternalEffect returns the first external effect that was written twice although its guard never expires. The
 // dedup store has no part in this: the guard belongs to the other system.
-func repeatedExternalEffect(rules *model.Rules, events []model.Event) *report.Reason {
+func repeatedExternalEffect(rules *spec.Rules, events []spec.Event) *report.Reason {
 	if rules.Excuses(model.AtMostOneEffect) {
 		return nil
 	}

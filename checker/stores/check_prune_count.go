@@ -6,17 +6,18 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // prunedRecord is a record that a Prune may have removed, or must have removed.
 type prunedRecord struct {
-	prune *model.Event
+	prune *spec.Event
 	must  bool
 }
 
-func (s *sequentialCheck) addPruned(rules *model.Rules, e *model.Event) {
-	mayCount := func(before model.KeyState) bool { // a Release may have deleted the record, but a Prune can count it only if it may purge it
-		return before.State != model.Absent && (!before.Released || model.Possible{before}.Next(rules, e).AnyAbsent())
+func (s *sequentialCheck) addPruned(rules *spec.Rules, e *spec.Event) {
+	mayCount := func(before spec.KeyState) bool { // a Release may have deleted the record, but a Prune can count it only if it may purge it
+		return before.State != model.Absent && (!before.Released || spec.Possible{before}.Next(rules, e).AnyAbsent())
 	}
 	if s.next.AnyAbsent() && slices.ContainsFunc(s.now, mayCount) { // a record that had expired by itself is not in the prune's count
 		s.pruned = append(s.pruned, prunedRecord{e, s.next.AllAbsent() && s.now.Remain(rules, e)})
@@ -25,18 +26,18 @@ func (s *sequentialCheck) addPruned(rules *model.Rules, e *model.Event) {
 
 // pruneCounts holds the least and the greatest number of records that each Prune can have removed, over all keys.
 type pruneCounts struct {
-	prunes []*model.Event // in order
+	prunes []*spec.Event // in order
 	of     []countRange
 }
 
 type countRange struct{ least, most int }
 
-func newPruneCounts(prunes []*model.Event) *pruneCounts {
+func newPruneCounts(prunes []*spec.Event) *pruneCounts {
 	return &pruneCounts{prunes, make([]countRange, len(prunes))}
 }
 
-func (c *pruneCounts) rangeOf(p *model.Event) *countRange {
-	i, _ := slices.BinarySearchFunc(c.prunes, p.ID, func(q *model.Event, id int) int { return q.ID - id })
+func (c *pruneCounts) rangeOf(p *spec.Event) *countRange {
+	i, _ := slices.BinarySearchFunc(c.prunes, p.ID, func(q *spec.Event, id int) int { return q.ID - id })
 	return &c.of[i]
 }
 
@@ -60,7 +61,7 @@ func (c *pruneCounts) addUncertain(g *keyGroup) {
 	}
 }
 
-func overlappingCompletions(events []*model.Event, p *model.Event) int {
+func overlappingCompletions(events []*spec.Event, p *spec.Event) int {
 	n := 0
 	for _, e := range events {
 		if (completes(e.Kind) || e.Marks) && overlap(e, p) {
@@ -86,7 +87,7 @@ func completes(k model.Kind) bool {
 //
 // If a fault hit the Prune, the store may have retried it and reported only what the last try removed. Then only the
 // upper limit holds. A store that purges by its own clock may also count the abandoned claims of warm-ups, which no history has.
-func (c *pruneCounts) wrongCount(rules *model.Rules, prunes []*model.Event) *violation {
+func (c *pruneCounts) wrongCount(rules *spec.Rules, prunes []*spec.Event) *violation {
 	if rules.SharedNamespace || rules.Retention == model.ByItself || rules.Excuses(model.TypedAnswers) {
 		return nil
 	}

@@ -5,21 +5,23 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // sequentialCheck checks keys whose operations did not overlap. Such operations have only one order, so one pass over
 // them decides. It also counts the situations, effects and fault places of a history that is explained.
 type sequentialCheck struct {
-	now, next model.Possible
+	now, next spec.Possible
 	pruned    []prunedRecord
 	late      lateRedeliveries
-	faults    []model.Fault
+	faults    []history.Fault
 	overlaps  bool // the order is one of several that explain the answers
 }
 
 // check returns the first operation of a key that the rules do not explain, or nil.
-func (s *sequentialCheck) check(rules *model.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) *violation {
-	s.now, s.pruned, s.late = append(s.now[:0], model.KeyState{}), s.pruned[:0], lateRedeliveries{}
+func (s *sequentialCheck) check(rules *spec.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) *violation {
+	s.now, s.pruned, s.late = append(s.now[:0], spec.KeyState{}), s.pruned[:0], lateRedeliveries{}
 	effects := effectCounter{key: g.key}
 	for _, e := range g.events {
 		s.next = s.now.NextInto(s.next, rules, e)
@@ -39,10 +41,10 @@ func (s *sequentialCheck) check(rules *model.Rules, g *keyGroup, counts *pruneCo
 }
 
 // replay follows an order that the concurrent check has found, only to count what it shows.
-func (s *sequentialCheck) replay(rules *model.Rules, key model.Key, order []*placedOperation, out *Judgement) {
+func (s *sequentialCheck) replay(rules *spec.Rules, key model.Key, order []*placedOperation, out *Judgement) {
 	s.overlaps = true
 	defer func() { s.overlaps = false }()
-	s.now, s.late = append(s.now[:0], model.KeyState{}), lateRedeliveries{}
+	s.now, s.late = append(s.now[:0], spec.KeyState{}), lateRedeliveries{}
 	effects := effectCounter{key: key}
 	for _, in := range order {
 		if in.times > 0 {
@@ -57,10 +59,10 @@ func (s *sequentialCheck) replay(rules *model.Rules, key model.Key, order []*pla
 }
 
 // advance counts what an operation showed and moves on to the states after it.
-func (s *sequentialCheck) advance(rules *model.Rules, e *model.Event, effects *effectCounter, out *Judgement) {
+func (s *sequentialCheck) advance(rules *spec.Rules, e *spec.Event, effects *effectCounter, out *Judgement) {
 	reached := rules.Reached(stateBefore(rules, s.now, e), e)
 	if s.overlaps || len(s.now) > 1 { // maybe the worker that completed was the owner
-		reached &^= model.CompletedByOther | model.CompletedByOtherAccepted
+		reached &^= spec.CompletedByOther | spec.CompletedByOtherAccepted
 	}
 	out.addSituations(reached)
 	out.addFaultPlace(e, stateForCoverage(s.now, e), s.faults)
@@ -71,9 +73,9 @@ func (s *sequentialCheck) advance(rules *model.Rules, e *model.Event, effects *e
 }
 
 // stateBefore returns the first of the possible states that explains the operation's answer.
-func stateBefore(rules *model.Rules, now model.Possible, e *model.Event) model.KeyState {
+func stateBefore(rules *spec.Rules, now spec.Possible, e *spec.Event) spec.KeyState {
 	if len(now) > 1 {
-		var buffer [4]model.KeyState
+		var buffer [4]spec.KeyState
 		for _, s := range now {
 			if len(rules.Step(buffer[:0], s, e)) > 0 {
 				return s
@@ -83,41 +85,41 @@ func stateBefore(rules *model.Rules, now model.Possible, e *model.Event) model.K
 	return now[0]
 }
 
-func (out *Judgement) addSituations(m model.Situations) {
+func (out *Judgement) addSituations(m spec.Situations) {
 	if m == 0 {
 		return
 	}
 	out.Situations |= m
-	if m&model.TakenOver != 0 {
+	if m&spec.TakenOver != 0 {
 		out.Counts.Takeovers++
 	}
-	if m&(model.StalePresented|model.ForgottenClaimPresented) != 0 {
+	if m&(spec.StalePresented|spec.ForgottenClaimPresented) != 0 {
 		out.Counts.Stale++
 	}
-	if m&model.CompletedByOther != 0 {
+	if m&spec.CompletedByOther != 0 {
 		out.Counts.CompletedByOthers++
 	}
-	if m&model.CompletedByOtherAccepted != 0 {
+	if m&spec.CompletedByOtherAccepted != 0 {
 		out.Counts.AcceptedFromOthers++
 	}
 }
 
 // stateForCoverage returns the record's state before an operation. If an earlier delivery may be unfinished, the state
 // is PROCESSING, because it is unknown whether the consumer has started on the message.
-func stateForCoverage(before model.Possible, e *model.Event) model.State {
-	processing := func(s model.KeyState) bool { return s.State == model.Processing }
+func stateForCoverage(before spec.Possible, e *spec.Event) model.State {
+	processing := func(s spec.KeyState) bool { return s.State == model.Processing }
 	if e.Kind == model.Deliver && slices.ContainsFunc(before, processing) {
 		return model.Processing
 	}
 	return before[0].State
 }
 
-func (out *Judgement) addFaultPlace(e *model.Event, before model.State, faults []model.Fault) {
+func (out *Judgement) addFaultPlace(e *spec.Event, before model.State, faults []history.Fault) {
 	switch {
 	case e.Fault > 0:
 		f := &faults[e.Fault-1]
 		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: f.Name, Request: f.Request})
 	case e.Unseen:
-		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: model.UnseenAnswer})
+		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: history.UnseenAnswer})
 	}
 }

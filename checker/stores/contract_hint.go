@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // maxClockDistance is how far the machine's clock can be from a call that it has just recorded.
@@ -11,7 +13,7 @@ const maxClockDistance = time.Hour
 
 // ContractHint names a fact about time that the contract lacks, if the history passes with the facts that it lacks, or an
 // interface that the store seems to need. It is empty otherwise. now is the time of the machine on which the history was recorded.
-func ContractHint(h *model.History, now time.Time) string {
+func ContractHint(h *history.History, now time.Time) string {
 	if hasRepeatedGrant(h) {
 		return "A worker got its own claim again, so two of its threads can work on the message at once. If this is for a lost reply, let the store implement BeginAs: its nonce tells a repeated call from another delivery."
 	}
@@ -29,8 +31,8 @@ func ContractHint(h *model.History, now time.Time) string {
 	return ""
 }
 
-func hasRepeatedGrant(h *model.History) bool {
-	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
+func hasRepeatedGrant(h *history.History) bool {
+	latest := map[model.Key]*history.Operation{} // the last call that may have changed the record
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		if grantsAgain(latest[o.Key], o) {
@@ -38,7 +40,7 @@ func hasRepeatedGrant(h *model.History) bool {
 		}
 		if !o.Kind.Keyed() {
 			clear(latest)
-		} else if !changedNothing(&model.Event{Operation: o}) {
+		} else if !changedNothing(&spec.Event{Operation: o}) {
 			latest[o.Key] = o
 		}
 	}
@@ -46,7 +48,7 @@ func hasRepeatedGrant(h *model.History) bool {
 }
 
 // grantsAgain reports whether Begin gave a worker the live claim that it already had.
-func grantsAgain(before, o *model.Operation) bool {
+func grantsAgain(before, o *history.Operation) bool {
 	return before != nil && o.Kind == model.Begin && before.Granted() && o.Granted() && before.Worker == o.Worker &&
 		o.Answer.Token != "" && before.Answer.Token == o.Answer.Token && before.Answer.Attempts == o.Answer.Attempts && o.Now < before.Now.Add(before.Lease)
 }

@@ -7,11 +7,12 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // Other programs may have used up the connections, so this is no violation.
 func TestLimitOfServerIsNoViolation(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -26,7 +27,7 @@ end 1
 		"ERR max number of clients reached":                       "the server accepted no more connections",
 		"syntax error":                                            "",
 	} {
-		h, err := model.Parse(strings.Replace(history, "%q", `"`+text+`"`, 1))
+		h, err := history.Parse(strings.Replace(printed, "%q", `"`+text+`"`, 1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +38,7 @@ end 1
 }
 
 func TestLimitOfServerHidesNoViolation(t *testing.T) {
-	h, err := model.Parse(`effectonce history 1
+	h, err := history.Parse(`effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -64,11 +65,11 @@ func TestRepeatIsNamedOnlyIfItExplainsAnswer(t *testing.T) {
 		want  bool
 	}{{"reply-lost", model.Processing, true}, {"reply-lost", model.Done, false}, {"request-lost", model.Processing, false}, {"crash-after", model.Processing, false}} {
 		now := model.InstantOf(time.Unix(1e9, 0))
-		r := checker.Check(&model.History{
-			Epoch: now, Contract: model.Contract{NoTimes: true}, Faults: []model.Fault{{ID: 1, Name: c.fault, Worker: 1, From: 1, To: 2}},
-			Operations: []model.Operation{{
+		r := checker.Check(&history.History{
+			Epoch: now, Contract: model.Contract{NoTimes: true}, Faults: []history.Fault{{ID: 1, Name: c.fault, Worker: 1, From: 1, To: 2}},
+			Operations: []history.Operation{{
 				ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"}, Now: now, Lease: time.Minute,
-				Call: 1, Return: 2, Fault: 1, Answer: model.Answer{Outcome: model.OK, State: c.state, Attempts: 1},
+				Call: 1, Return: 2, Fault: 1, Answer: history.Answer{Outcome: model.OK, State: c.state, Attempts: 1},
 			}},
 		})
 		if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "second call") != c.want {
@@ -83,16 +84,16 @@ func TestFactOfTimeIsNamedOnlyIfHistoryPassesWithIt(t *testing.T) {
 		"Contract.Clock":     model.InstantOf(machine.Add(time.Minute)),
 		"Contract.Precision": now.Add(time.Minute - time.Second/2),
 	} {
-		claim := model.Operation{
+		claim := history.Operation{
 			ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"}, Now: now, Lease: time.Minute, Call: 1, Return: 2,
-			Answer: model.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: 1, LeaseUntil: leaseUntil},
+			Answer: history.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: 1, LeaseUntil: leaseUntil},
 		}
-		h := &model.History{Epoch: now, Operations: []model.Operation{claim}}
+		h := &history.History{Epoch: now, Operations: []history.Operation{claim}}
 		if hint := checker.ContractHint(h, machine); !strings.Contains(hint, want) {
 			t.Errorf("got %q, want %s", hint, want)
 		}
 		falseDone := claim
-		falseDone.ID, falseDone.Key.ID, falseDone.Call, falseDone.Return, falseDone.Answer = 2, "m2", 3, 4, model.Answer{Outcome: model.OK, State: model.Done}
+		falseDone.ID, falseDone.Key.ID, falseDone.Call, falseDone.Return, falseDone.Answer = 2, "m2", 3, 4, history.Answer{Outcome: model.OK, State: model.Done}
 		h.Operations = append(h.Operations, falseDone)
 		if hint := checker.ContractHint(h, machine); hint != "" {
 			t.Errorf("got %q, but the history fails with %s, too", hint, want)

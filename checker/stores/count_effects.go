@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // effectCounter counts the effects of one message. A message that was DONE and then forgotten counts as a new message
@@ -19,13 +20,13 @@ type effectCounter struct {
 
 // noteDoubt comes before an operation that meets a record in one of several states. A call of unknown outcome may have made it
 // DONE, and this one may find it forgotten.
-func (c *effectCounter) noteDoubt(rules *model.Rules, before model.Possible, e *model.Event) {
-	c.done = c.done || len(before) > 1 && slices.ContainsFunc(before, func(s model.KeyState) bool {
-		return s.State == model.Done && slices.ContainsFunc(rules.Step(nil, s, e), func(next model.KeyState) bool { return next.Born != s.Born })
+func (c *effectCounter) noteDoubt(rules *spec.Rules, before spec.Possible, e *spec.Event) {
+	c.done = c.done || len(before) > 1 && slices.ContainsFunc(before, func(s spec.KeyState) bool {
+		return s.State == model.Done && slices.ContainsFunc(rules.Step(nil, s, e), func(next spec.KeyState) bool { return next.Born != s.Born })
 	})
 }
 
-func (c *effectCounter) add(e *model.Event, after model.KeyState, out *Judgement) {
+func (c *effectCounter) add(e *spec.Event, after spec.KeyState, out *Judgement) {
 	if c.done && after.Born != c.born {
 		c.end(out)
 	}
@@ -69,7 +70,7 @@ func (c *effectCounter) end(out *Judgement) {
 func countEffects(g *keyGroup, out *Judgement) {
 	all := effectCounter{key: g.key}
 	for _, e := range g.events {
-		all.add(e, model.KeyState{}, out)
+		all.add(e, spec.KeyState{}, out)
 	}
 	all.end(out)
 }

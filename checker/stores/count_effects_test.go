@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // Only a message that was DONE and then forgotten may have a second effect. If a claim expires, the message stays the
@@ -32,7 +33,7 @@ func TestSecondEffectAfterExpiredClaimIsExtra(t *testing.T) {
 
 // A delivery whose reply was lost may have finished. If the record is gone after the window, it had.
 func TestEffectAfterUncertainRecordWasForgottenIsNoRepeat(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -52,11 +53,11 @@ end 3
 		text string
 		want checker.Verdict
 	}{
-		"pruned":                     {fmt.Sprintf(history, "1h0m0s", 4, 1, "200h0m0s"), checker.Pass},
-		"pruned during the delivery": {fmt.Sprintf(history, "1h0m0s", 7, 1, "200h0m0s"), checker.Pass},
-		"too young for the prune":    {fmt.Sprintf(history, "-1h0m0s", 4, 0, "1h0m0s"), checker.Violated},
+		"pruned":                     {fmt.Sprintf(printed, "1h0m0s", 4, 1, "200h0m0s"), checker.Pass},
+		"pruned during the delivery": {fmt.Sprintf(printed, "1h0m0s", 7, 1, "200h0m0s"), checker.Pass},
+		"too young for the prune":    {fmt.Sprintf(printed, "-1h0m0s", 4, 0, "1h0m0s"), checker.Violated},
 	} {
-		h, err := model.Parse(c.text)
+		h, err := history.Parse(c.text)
 		if err != nil {
 			t.Fatal(err)
 		}

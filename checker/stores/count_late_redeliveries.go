@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // lateRedeliveries counts the redeliveries of one message after its dedup window. The store may have forgotten the
@@ -13,7 +14,7 @@ type lateRedeliveries struct {
 	done    bool
 }
 
-func (l *lateRedeliveries) add(e *model.Event, after model.State, window time.Duration, out *Judgement) {
+func (l *lateRedeliveries) add(e *spec.Event, after model.State, window time.Duration, out *Judgement) {
 	now := e.Now
 	if now == model.NoInstant {
 		now = e.CalledAt
@@ -31,12 +32,12 @@ func (l *lateRedeliveries) add(e *model.Event, after model.State, window time.Du
 }
 
 // isDelivery reports whether a worker made the call because the broker delivered a message, and got an answer.
-func isDelivery(e *model.Event) bool {
+func isDelivery(e *spec.Event) bool {
 	return e.Known() && (e.Kind.Claims() || e.Kind == model.ApplyOnce || e.Kind == model.Deliver)
 }
 
 // handledAgain reports whether the effect of a message came again, or will come now that a worker has claimed it.
-func handledAgain(e *model.Event) bool {
+func handledAgain(e *spec.Event) bool {
 	switch {
 	case e.Kind == model.Deliver && e.Rows < 0:
 		return e.Answer.DeliveryResult == model.ResultApplied

@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // brokenDesign explains an answer that breaks the rule of a cap or a fingerprint. For other answers it returns no invariant.
-func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, why string) {
+func brokenDesign(rules *spec.Rules, found *violation) (id model.InvariantID, why string) {
 	if found.event.Others > 0 {
 		return brokenCap(rules, found)
 	}
@@ -16,7 +17,7 @@ func brokenDesign(rules *model.Rules, found *violation) (id model.InvariantID, w
 }
 
 // brokenCap explains a wrong answer that came after many other messages.
-func brokenCap(rules *model.Rules, found *violation) (id model.InvariantID, why string) {
+func brokenCap(rules *spec.Rules, found *violation) (id model.InvariantID, why string) {
 	e := found.event
 	switch {
 	case found.before.AllAbsent():
@@ -37,7 +38,7 @@ func brokenFingerprint(found *violation) (id model.InvariantID, why string) {
 		return "", ""
 	}
 	e := found.event
-	samePayload := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.State != model.Absent && s.Payload == e.Payload })
+	samePayload := slices.ContainsFunc(found.before, func(s spec.KeyState) bool { return s.State != model.Absent && s.Payload == e.Payload })
 	wasDoneWithOtherPayload := found.mayHaveBeen(model.Done) && !samePayload
 	isRefusal := e.Answer.Outcome == model.OK && !e.Answer.Yes
 	switch {
@@ -55,7 +56,7 @@ func brokenFingerprint(found *violation) (id model.InvariantID, why string) {
 
 // mayHaveBeen reports whether the record can have had this state before the wrong answer.
 func (f *violation) mayHaveBeen(state model.State) bool {
-	return slices.ContainsFunc(f.before, func(s model.KeyState) bool { return s.State == state })
+	return slices.ContainsFunc(f.before, func(s spec.KeyState) bool { return s.State == state })
 }
 
 // explainsPayload reports whether the violation of an invariant can leave a record with another fingerprint.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestRulesOfDesigns(t *testing.T) {
@@ -66,9 +66,9 @@ fault 1 "reply-lost" worker=1 from=1 to=2
 			for i, call := range append(c.before, last) {
 				text += fmt.Sprintf("op %d %s\n", i+1, strings.Replace(call, " ->", fmt.Sprintf(" call=%d return=%d ->", 2*i+1, 2*i+2), 1))
 			}
-			h, err := model.Parse(fmt.Sprintf("%send %d\n", text, len(c.before)+1))
+			h, err := history.Parse(fmt.Sprintf("%send %d\n", text, len(c.before)+1))
 			if err == nil {
-				h, err = model.Parse(h.Print())
+				h, err = history.Parse(h.Print())
 			}
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)

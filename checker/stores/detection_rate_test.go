@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // This test measures how many wrong answers the checker finds, so that the rate cannot drop unnoticed. Not all changed
@@ -52,11 +53,11 @@ const explainEvery = 4
 type mutation struct {
 	name    string
 	atLeast int // percent of the changed histories that the checker must find
-	change  func(o *model.Operation) bool
+	change  func(o *history.Operation) bool
 }
 
 var mutations = []mutation{
-	{"refused claim is granted", 90, func(o *model.Operation) bool {
+	{"refused claim is granted", 90, func(o *history.Operation) bool {
 		a := &o.Answer
 		if !o.Kind.Claims() || a.Outcome != model.OK || a.Yes {
 			return false
@@ -65,56 +66,56 @@ var mutations = []mutation{
 		a.LeaseUntil, a.UpdatedAt = o.Now.Add(o.Lease), o.Now
 		return true
 	}},
-	{"granted claim is refused", 90, func(o *model.Operation) bool {
+	{"granted claim is refused", 90, func(o *history.Operation) bool {
 		if !o.Granted() {
 			return false
 		}
 		o.Answer.Yes = false
 		return true
 	}},
-	{"one attempt too many", 90, func(o *model.Operation) bool {
+	{"one attempt too many", 90, func(o *history.Operation) bool {
 		if o.Answer.Attempts == 0 || !o.Kind.Claims() || o.Answer.State == model.Done {
 			return false
 		}
 		o.Answer.Attempts++
 		return true
 	}},
-	{"lease one second too short", 85, func(o *model.Operation) bool {
+	{"lease one second too short", 85, func(o *history.Operation) bool {
 		if o.Answer.LeaseUntil == model.NoInstant || !o.Kind.Claims() {
 			return false
 		}
 		o.Answer.LeaseUntil = o.Answer.LeaseUntil.Add(-time.Second)
 		return true
 	}},
-	{"stale claim is accepted", 70, func(o *model.Operation) bool {
-		if !o.Kind.Fenced() || o.Kind == model.Extend || o.Kind == model.Release || o.Answer.Refusal != model.Fenced {
+	{"stale claim is accepted", 70, func(o *history.Operation) bool {
+		if !o.Kind.Fenced() || o.Kind == model.Extend || o.Kind == model.Release || o.Answer.Refusal != history.Fenced {
 			return false
 		}
-		o.Answer = model.Answer{Outcome: model.OK}
+		o.Answer = history.Answer{Outcome: model.OK}
 		return true
 	}},
-	{"current claim is refused as stale", 65, func(o *model.Operation) bool {
+	{"current claim is refused as stale", 65, func(o *history.Operation) bool {
 		if !o.Kind.Fenced() || o.Answer.Outcome != model.OK {
 			return false
 		}
-		o.Answer = model.Answer{Outcome: model.NotApplied, Refusal: model.Fenced}
+		o.Answer = history.Answer{Outcome: model.NotApplied, Refusal: history.Fenced}
 		return true
 	}},
-	{"prune counts one too many", 15, func(o *model.Operation) bool {
+	{"prune counts one too many", 15, func(o *history.Operation) bool {
 		if o.Kind != model.Prune || o.Answer.Outcome != model.OK {
 			return false
 		}
 		o.Answer.Count++
 		return true
 	}},
-	{"lookup misses a DONE record", 60, func(o *model.Operation) bool {
+	{"lookup misses a DONE record", 60, func(o *history.Operation) bool {
 		if o.Kind != model.Lookup || o.Answer.State != model.Done {
 			return false
 		}
-		o.Answer = model.Answer{Outcome: model.OK}
+		o.Answer = history.Answer{Outcome: model.OK}
 		return true
 	}},
-	{"PROCESSING is reported as DONE", 85, func(o *model.Operation) bool {
+	{"PROCESSING is reported as DONE", 85, func(o *history.Operation) bool {
 		if o.Answer.State != model.Processing || o.Answer.Yes || !o.Kind.Claims() {
 			return false
 		}
@@ -125,7 +126,7 @@ var mutations = []mutation{
 }
 
 // changeAnswer applies a mutation to one random operation of a history. If m is nil, it picks a random mutation.
-func changeAnswer(h *model.History, rnd *rand.Rand, m *mutation) bool {
+func changeAnswer(h *history.History, rnd *rand.Rand, m *mutation) bool {
 	if m == nil {
 		m = &mutations[rnd.IntN(len(mutations))]
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // maxOperationsShown limits how many operations a failure lists.
@@ -23,7 +24,7 @@ const maxOperationsShown = 14
 //
 // If too many remain, the oldest ones go: first those that changed nothing, then those on other keys. The violating
 // operation and the claim that it presented always stay, and so does the last call for another message that matters.
-func relevantOperations(events []model.Event, found *violation, together []model.Key) []int {
+func relevantOperations(events []spec.Event, found *violation, together []model.Key) []int {
 	violating := found.event
 	consequences := append(repeatedEffects(events, found.key), furtherCompletions(events, violating)...)
 	var ids []int
@@ -41,7 +42,7 @@ func relevantOperations(events []model.Event, found *violation, together []model
 	if cause := found.cause; cause != nil {
 		shown = append(shown, cause.ID, cause.Claim, cause.Presented)
 	}
-	onOtherKey := func(e *model.Event) bool { return e.Kind.Keyed() && e.Key != found.key && len(together) > 1 }
+	onOtherKey := func(e *spec.Event) bool { return e.Kind.Keyed() && e.Key != found.key && len(together) > 1 }
 	for _, id := range slices.Backward(ids) {
 		if onOtherKey(&events[id-1]) {
 			shown = append(shown, id)
@@ -49,8 +50,8 @@ func relevantOperations(events []model.Event, found *violation, together []model
 		}
 	}
 	kept := func(id int) bool { return slices.Contains(shown, id) }
-	anyOther := func(*model.Event) bool { return true }
-	for _, goes := range []func(*model.Event) bool{changedNothing, onOtherKey, anyOther} {
+	anyOther := func(*spec.Event) bool { return true }
+	for _, goes := range []func(*spec.Event) bool{changedNothing, onOtherKey, anyOther} {
 		for i := 0; i < len(ids) && len(ids) > maxOperationsShown; {
 			if e := &events[ids[i]-1]; !kept(e.ID) && goes(e) {
 				ids = slices.Delete(ids, i, i+1)
@@ -78,7 +79,7 @@ func (j *Judge) addOtherMessages(r *report.Reason, list bool) {
 }
 
 // furtherCompletions returns the calls with which other claims completed the message after a given completion, until a prune.
-func furtherCompletions(events []model.Event, first *model.Event) []int {
+func furtherCompletions(events []spec.Event, first *spec.Event) []int {
 	if !completes(first.Kind) || first.Answer.Outcome != model.OK || first.Presented == 0 {
 		return nil
 	}
@@ -94,17 +95,17 @@ func furtherCompletions(events []model.Event, first *model.Event) []int {
 	return calls
 }
 
-func removedRecords(e *model.Event) bool { return e.Kind == model.Prune && e.Answer.Count > 0 }
+func removedRecords(e *spec.Event) bool { return e.Kind == model.Prune && e.Answer.Count > 0 }
 
 // changedNothing reports whether the answer itself shows that the operation changed nothing.
-func changedNothing(e *model.Event) bool {
+func changedNothing(e *spec.Event) bool {
 	a := &e.Answer
 	return e.Known() && (a.Outcome == model.NotApplied || e.Kind == model.Lookup || e.Kind.Claims() && !a.Yes || e.Kind == model.Prune && a.Count == 0 && e.Alone)
 }
 
 // repeatedEffects returns the calls that wrote an effect of the message, if it had several without being forgotten in
 // between.
-func repeatedEffects(events []model.Event, key model.Key) []int {
+func repeatedEffects(events []spec.Event, key model.Key) []int {
 	var calls []int
 	rows := 0
 	for i := range events {

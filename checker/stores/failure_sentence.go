@@ -8,6 +8,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // maxStatesShown limits how many possible states of a record a sentence lists.
@@ -15,7 +17,7 @@ const maxStatesShown = 4
 
 // describe returns the sentence that explains a violation, and the few words for the arrow at its operation. The
 // sentence says what the store did, why that is wrong, and what the record was.
-func (j *Judge) describe(h *model.History, rules *model.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) (sentence, arrow string) {
+func (j *Judge) describe(h *history.History, rules *spec.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) (sentence, arrow string) {
 	if found.invented {
 		return describeInvented(h, found)
 	}
@@ -48,7 +50,7 @@ func (j *Judge) describe(h *model.History, rules *model.Rules, id model.Invarian
 }
 
 // describeCause is describe for a call whose mistake only a later answer shows.
-func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.InvariantID, found *violation) (sentence, arrow string) {
+func (j *Judge) describeCause(h *history.History, rules *spec.Rules, id model.InvariantID, found *violation) (sentence, arrow string) {
 	at := violation{key: found.key, event: found.cause, before: j.statesBefore(rules, found.key, found.cause)}
 	if arrow = "it wrote no effect and changed nothing"; !found.idle {
 		arrow = j.whyWrongBefore(rules, id, &at)
@@ -67,7 +69,7 @@ func (j *Judge) describeCause(h *model.History, rules *model.Rules, id model.Inv
 }
 
 // whyWrongBefore returns why a call is wrong whose mistake only a later answer shows.
-func (j *Judge) whyWrongBefore(rules *model.Rules, id model.InvariantID, at *violation) string {
+func (j *Judge) whyWrongBefore(rules *spec.Rules, id model.InvariantID, at *violation) string {
 	e := at.event
 	isTakeover := e.Granted() && at.mayHaveBeen(model.Processing)
 	switch {
@@ -129,9 +131,9 @@ func describeWrongFields(found *violation) (sentence, arrow string) {
 }
 
 // call names a call as the table of operations shows it.
-func call(e *model.Event) string { return fmt.Sprintf("%s #%d by w%d", e.Kind, e.ID, e.Worker) }
+func call(e *spec.Event) string { return fmt.Sprintf("%s #%d by w%d", e.Kind, e.ID, e.Worker) }
 
-func answerInWords(h *model.History, e *model.Event) string {
+func answerInWords(h *history.History, e *spec.Event) string {
 	store := "The store"
 	switch e.Kind {
 	case model.Deliver:
@@ -145,7 +147,7 @@ func answerInWords(h *model.History, e *model.Event) string {
 	switch {
 	case e.Return == 0:
 		return fmt.Sprintf("%s did not answer %s", store, call(e))
-	case a.Refusal == model.Fenced:
+	case a.Refusal == history.Fenced:
 		return fmt.Sprintf("%s refused %s as stale", store, call(e))
 	case a.Outcome != model.OK:
 		return fmt.Sprintf("%s answered %s with the error %s", store, call(e), `"`+wording.Short(wording.Escaped(cmp.Or(a.Error, string(a.Refusal))))+`"`)
@@ -169,7 +171,7 @@ func answerInWords(h *model.History, e *model.Event) string {
 
 // recordBefore lists the states that the record can have been in before the operation. It is empty if there was no
 // record.
-func recordBefore(h *model.History, found *violation) string {
+func recordBefore(h *history.History, found *violation) string {
 	if found.before.AllAbsent() {
 		return ""
 	}
@@ -187,7 +189,7 @@ func recordBefore(h *model.History, found *violation) string {
 
 // rightClaim returns the record that a granted claim should have created. It returns nil if the message could not be
 // claimed at all.
-func rightClaim(rules *model.Rules, found *violation) *model.KeyState {
+func rightClaim(rules *spec.Rules, found *violation) *spec.KeyState {
 	if !found.event.Granted() {
 		return nil
 	}
@@ -201,9 +203,9 @@ func rightClaim(rules *model.Rules, found *violation) *model.KeyState {
 }
 
 // withoutAnswer returns the call as if its answer was lost, so that any is possible.
-func withoutAnswer(e *model.Event) *model.Event {
+func withoutAnswer(e *spec.Event) *spec.Event {
 	o, asked := *e.Operation, *e
-	o.Closed, o.Fault, o.Answer = o.Return, 1, model.Answer{Refusal: model.Failed}
+	o.Closed, o.Fault, o.Answer = o.Return, 1, history.Answer{Refusal: history.Failed}
 	asked.Operation = &o
 	return &asked
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // The texts in this file say what an answer contradicts. They name no cause, because an earlier call may have left the record
@@ -13,7 +15,7 @@ import (
 
 // whyWrong returns why an answer violates an invariant. The text stands at the arrow and also follows "but" in the
 // sentence. It is empty if only the record's state can say it.
-func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) string {
+func (j *Judge) whyWrong(rules *spec.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) string {
 	if broken, why := brokenDesign(rules, found); broken == id {
 		return why
 	}
@@ -55,8 +57,8 @@ func (j *Judge) whyWrong(rules *model.Rules, id model.InvariantID, found *violat
 }
 
 // wrongGrant goes by the state of the record, because several invariants can explain the same grant.
-func wrongGrant(rules *model.Rules, id model.InvariantID, found *violation) string {
-	hasSameToken := func(s model.KeyState) bool { return s.Token != "" && s.Token == found.event.Answer.Token }
+func wrongGrant(rules *spec.Rules, id model.InvariantID, found *violation) string {
+	hasSameToken := func(s spec.KeyState) bool { return s.Token != "" && s.Token == found.event.Answer.Token }
 	wasDone := found.mayHaveBeen(model.Done)
 	wasHeld := found.mayHaveBeen(model.Processing)
 	switch {
@@ -81,7 +83,7 @@ func wrongGrant(rules *model.Rules, id model.InvariantID, found *violation) stri
 }
 
 func (f *violation) wasReleased() bool {
-	return slices.ContainsFunc(f.before, func(s model.KeyState) bool { return s.Released })
+	return slices.ContainsFunc(f.before, func(s spec.KeyState) bool { return s.Released })
 }
 
 func wrongPrune(id model.InvariantID) string {
@@ -95,7 +97,7 @@ func wrongPrune(id model.InvariantID) string {
 }
 
 // wrongAcceptance is about a call that has presented a claim, and got no error.
-func wrongAcceptance(id model.InvariantID, e *model.Event) string {
+func wrongAcceptance(id model.InvariantID, e *spec.Event) string {
 	switch {
 	case id == model.StaleClaimRefusedAfterForgetting && e.Rows == 0:
 		return "its record was forgotten, and no effect was written"
@@ -112,10 +114,10 @@ func wrongAcceptance(id model.InvariantID, e *model.Event) string {
 }
 
 // wrongReport is about an answer that tells of a record: a refused claim, a lookup, or a duplicate.
-func wrongReport(rules *model.Rules, id model.InvariantID, found *violation) string {
+func wrongReport(rules *spec.Rules, id model.InvariantID, found *violation) string {
 	e := found.event
 	isFreeAtOnce := rules.ReleasesAtOnce && found.wasReleased()
-	hasResult := slices.ContainsFunc(found.before, func(s model.KeyState) bool { return s.HasResult })
+	hasResult := slices.ContainsFunc(found.before, func(s spec.KeyState) bool { return s.HasResult })
 	switch {
 	case id == model.TakeoverAfterExpiry && e.Kind == model.Deliver:
 		return "no other delivery was running"
@@ -137,7 +139,7 @@ func wrongReport(rules *model.Rules, id model.InvariantID, found *violation) str
 	return ""
 }
 
-func repeatedEffect(e *model.Event) string {
+func repeatedEffect(e *spec.Event) string {
 	switch {
 	case e.Rows > 1:
 		return fmt.Sprintf("the effect was written %d times", e.Rows)
@@ -149,7 +151,7 @@ func repeatedEffect(e *model.Event) string {
 	return "an earlier call wrote the effect twice"
 }
 
-func lostInCrash(e *model.Event) string {
+func lostInCrash(e *spec.Event) string {
 	if e.Crashed && e.Rows == 0 {
 		return "a server crash lost the effect"
 	}
@@ -157,7 +159,7 @@ func lostInCrash(e *model.Event) string {
 }
 
 func wrongAttempts(found *violation) string {
-	isNext := func(s model.KeyState) bool { return found.event.Answer.Attempts == s.Attempts+1 }
+	isNext := func(s spec.KeyState) bool { return found.event.Answer.Attempts == s.Attempts+1 }
 	if found.event.Granted() && slices.ContainsFunc(found.before, isNext) {
 		return "the message had no attempts left (MaxAttempts)"
 	}
@@ -167,20 +169,20 @@ func wrongAttempts(found *violation) string {
 const missingErrorOfContext = "its context had ended, and the error is missing"
 
 // wrongAnswer returns why an answer is wrong that violates no specific invariant.
-func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
+func (j *Judge) wrongAnswer(rules *spec.Rules, found *violation) string {
 	e := found.event
-	completed := func(s model.KeyState) bool { return s.State == model.Done && s.Claim == e.Presented }
-	current := func(s model.KeyState) bool { return s.State == model.Processing && s.Claim == e.Presented }
+	completed := func(s spec.KeyState) bool { return s.State == model.Done && s.Claim == e.Presented }
+	current := func(s spec.KeyState) bool { return s.State == model.Processing && s.Claim == e.Presented }
 	switch {
-	case e.Answer.Refusal == model.Fenced && slices.ContainsFunc(found.before, completed):
+	case e.Answer.Refusal == history.Fenced && slices.ContainsFunc(found.before, completed):
 		return "a claim may repeat its own completion"
-	case e.Answer.Refusal == model.Fenced && slices.ContainsFunc(found.before, current):
+	case e.Answer.Refusal == history.Fenced && slices.ContainsFunc(found.before, current):
 		return "its claim was the current one"
 	case e.Answer.Outcome != model.OK:
 		return "no fault explains the error"
 	case !slices.Contains([]model.State{model.Absent, model.Processing, model.Done, model.Dead}, e.Answer.State):
 		return fmt.Sprintf("%q is not a valid state (%s, %s, %s)", e.Answer.State, model.Processing, model.Done, model.Dead)
-	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == model.ContextCancelled:
+	case e.Fault != 0 && j.sequential.faults[e.Fault-1].Name == history.ContextCancelled:
 		return missingErrorOfContext
 	case j.lostReplyOf(e) && fitsSecondRun(rules, found):
 		if !e.Answer.Yes && e.Answer.Attempts == 0 && e.Answer.UpdatedAt == model.NoInstant {
@@ -192,7 +194,7 @@ func (j *Judge) wrongAnswer(rules *model.Rules, found *violation) string {
 }
 
 // lostReplyOf reports whether the reply to a store's call was lost. A whole delivery has several calls.
-func (j *Judge) lostReplyOf(e *model.Event) bool {
+func (j *Judge) lostReplyOf(e *spec.Event) bool {
 	return e.Fault != 0 && e.Kind != model.Deliver && losesReply(j.sequential.faults[e.Fault-1].Name)
 }
 
@@ -202,7 +204,7 @@ func losesReply(fault string) bool {
 }
 
 // fitsSecondRun reports whether the answer would be right if the same call had run once before, unanswered.
-func fitsSecondRun(rules *model.Rules, found *violation) bool {
+func fitsSecondRun(rules *spec.Rules, found *violation) bool {
 	second := *found.event
 	second.Rows = min(second.Rows, 0) // the first run wrote the effect
 	return len(found.before.Next(rules, withoutAnswer(found.event)).Next(rules, &second)) > 0

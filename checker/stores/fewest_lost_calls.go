@@ -5,7 +5,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // In an outage, a dozen calls on one key get no answer. Porcupine first tries the orders in which all of them have happened, and
@@ -32,7 +32,7 @@ func (b *lostCallBound) admits(o *partialOrder) bool {
 }
 
 // runWithFewestLostCalls is like [orderSearch.run], but leaves the search unused if the result is porcupine.Unknown.
-func (s *orderSearch) runWithFewestLostCalls(events []*model.Event, timeout time.Duration) porcupine.CheckResult {
+func (s *orderSearch) runWithFewestLostCalls(events []*spec.Event, timeout time.Duration) porcupine.CheckResult {
 	deadline := time.Now().Add(timeout)
 	bound := &lostCallBound{freeOrders: freeOrdersPerOperation * len(events)}
 	for left := timeout; left > 0; left = time.Until(deadline) {

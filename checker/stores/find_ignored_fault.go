@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // findIgnoredFault looks for an earlier call that returned no error although the server did not execute its request. It is the
 // cause if the other answers fit together once it may have changed nothing.
-func (j *Judge) findIgnoredFault(rules *model.Rules, found *violation) {
+func (j *Judge) findIgnoredFault(rules *spec.Rules, found *violation) {
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if found.count != "" || at < 0 {
 		return
@@ -35,7 +37,7 @@ func (j *Judge) findIgnoredFault(rules *model.Rules, found *violation) {
 
 // ignoredFault completes "It …" for a call that has succeeded although the server did not execute its request. It is empty for
 // other calls, and for one with an effect, whose text is about the ledger.
-func (j *Judge) ignoredFault(e *model.Event) string {
+func (j *Judge) ignoredFault(e *spec.Event) string {
 	hasSucceeded := e.Known() && e.Answer.Outcome == model.OK
 	isAboutRecord := e.Kind.Keyed() && e.Effect.ID == ""
 	if e.Fault == 0 || !hasSucceeded || !isAboutRecord {
@@ -52,7 +54,7 @@ func (j *Judge) ignoredFault(e *model.Event) string {
 }
 
 // whyNotExecuted says how a fault has kept a request from the server. It is empty if the server may have executed the request.
-func whyNotExecuted(f *model.Fault) string {
+func whyNotExecuted(f *history.Fault) string {
 	request := "its request"
 	if f.Request > 1 {
 		request = "one of its requests"
@@ -62,7 +64,7 @@ func whyNotExecuted(f *model.Fault) string {
 		return request + " was lost"
 	case "server-error", "conflict":
 		return request + " got an error"
-	case model.ContextCancelled:
+	case history.ContextCancelled:
 		return "its context had ended"
 	}
 	return ""
@@ -70,8 +72,8 @@ func whyNotExecuted(f *model.Fault) string {
 
 // isOfLostCompletion reports whether a completion returned nil although the server did not execute its request. Its claim then
 // expires, which looks like a dedup window that counts from the claim.
-func isOfLostCompletion(h *model.History) bool {
-	return slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
+func isOfLostCompletion(h *history.History) bool {
+	return slices.ContainsFunc(h.Operations, func(o history.Operation) bool {
 		hasCompleted := isOneOf(o.Kind, model.Complete, model.CompleteClaim, model.CompleteResult) && o.Answer.Outcome == model.OK
 		return hasCompleted && o.Fault != 0 && whyNotExecuted(&h.Faults[o.Fault-1]) != ""
 	})

@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // findKeptMark looks for a call that marked its message as DONE although its effect was not committed. The call's error is a right
 // answer, and only the refusal of the next delivery shows the mark.
-func (j *Judge) findKeptMark(rules *model.Rules, found *violation) bool {
+func (j *Judge) findKeptMark(rules *spec.Rules, found *violation) bool {
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if at < 0 || found.count != "" || found.event.Kind == model.Deliver {
 		return false
@@ -42,7 +43,7 @@ func (j *Judge) findKeptWrite(found *violation) {
 }
 
 // hidesFailure reports whether a call lets its caller acknowledge a message whose effect has just failed.
-func hidesFailure(e *model.Event) bool {
+func hidesFailure(e *spec.Event) bool {
 	if !e.EffectFailed || e.Rows != 0 {
 		return false
 	}

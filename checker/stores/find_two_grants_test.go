@@ -9,11 +9,11 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/stores"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // grantsAmongRefusals has 40 overlapping claims. The first and the last one are granted.
-func grantsAmongRefusals(t *testing.T, last string) *model.History {
+func grantsAmongRefusals(t *testing.T, last string) *history.History {
 	t.Helper()
 	const calls = 40
 	var text strings.Builder
@@ -29,7 +29,7 @@ func grantsAmongRefusals(t *testing.T, last string) *model.History {
 		fmt.Fprintf(&text, "op %d w%[1]d/%[1]d begin \"c\" \"m\" now=%s lease=30s call=%[1]d return=%[3]d -> ok %s\n", i, now, calls+i, answer)
 	}
 	fmt.Fprintf(&text, "end %d\n", calls)
-	h, err := model.Parse(text.String())
+	h, err := history.Parse(text.String())
 	if err != nil {
 		t.Fatal(err)
 	}

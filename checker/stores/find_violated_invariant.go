@@ -8,6 +8,8 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 func newReason(id model.InvariantID, found *violation) *report.Reason {
@@ -20,7 +22,7 @@ func newReason(id model.InvariantID, found *violation) *report.Reason {
 // reason returns the invariant whose violation explains the history, with the sentence for it. If no single invariant
 // explains the whole history, the part up to the first violation decides. If that fails too, the unexplained operation
 // decides.
-func (j *Judge) reason(h *model.History, rules *model.Rules, found *violation) *report.Reason {
+func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) *report.Reason {
 	j.budget.left = j.budget.key
 	both := j.CheckTwice
 	j.CheckTwice = false // the verdict is final, and the many trials from here on need no second check
@@ -72,7 +74,7 @@ func (j *Judge) reason(h *model.History, rules *model.Rules, found *violation) *
 
 // invariantAndCause finds the violated invariant and the call that violated it. It also returns the other key of
 // KeysIndependent.
-func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.InvariantID, *model.Key) {
+func (j *Judge) invariantAndCause(rules *spec.Rules, found *violation) (model.InvariantID, *model.Key) {
 	if j.findInventedAnswer(rules, found) || j.findBlindReplay(rules, found) {
 		return model.TypedAnswers, nil
 	}
@@ -105,7 +107,7 @@ func (j *Judge) invariantAndCause(rules *model.Rules, found *violation) (model.I
 
 // violatedInvariant tries each invariant first on the history up to the violation, which is cheap. Only an invariant
 // that explains this beginning can explain the whole history, so only then is the whole history tried.
-func (j *Judge) violatedInvariant(rules *model.Rules, found *violation) (model.InvariantID, *model.Key) {
+func (j *Judge) violatedInvariant(rules *spec.Rules, found *violation) (model.InvariantID, *model.Key) {
 	beginning, whole := j.trial(rules, found, found.moment), j.trial(rules, found, math.MaxInt64)
 	var fit []model.InvariantID
 	for _, id := range j.candidates(rules, found) {
@@ -138,7 +140,7 @@ const maxLaterAnswers = 32
 
 // bestFit returns the invariant that explains the most answers after the violation. It is needed because a call that
 // was still running at the violation could have done anything until its own answer came.
-func (j *Judge) bestFit(rules *model.Rules, found *violation, fit []model.InvariantID) model.InvariantID {
+func (j *Judge) bestFit(rules *spec.Rules, found *violation, fit []model.InvariantID) model.InvariantID {
 	var moments []int64
 	for i := range j.events {
 		if moment := answeredAt(&j.events[i]); moment > found.moment && moment != math.MaxInt64 {
@@ -175,17 +177,17 @@ func (t *trial) explainedWithout(id model.InvariantID, found *violation) (*model
 // trial judges a history, or its beginning, again under weaker rules.
 type trial struct {
 	judge  *Judge
-	rules  *model.Rules
+	rules  *spec.Rules
 	moment int64 // judge the history until this moment
 	groups []keyGroup
-	prunes []*model.Event // the prunes whose count is checked
+	prunes []*spec.Event // the prunes whose count is checked
 }
 
 // maxKeysTriedAgain is the most keys that are judged again with each invariant. If a history has more keys, only the
 // violated ones are judged again, and prune counts are skipped because they depend on all keys.
 const maxKeysTriedAgain = 100
 
-func (j *Judge) trial(rules *model.Rules, found *violation, moment int64) *trial {
+func (j *Judge) trial(rules *spec.Rules, found *violation, moment int64) *trial {
 	t := &trial{judge: j, rules: rules, moment: moment}
 	all := len(j.groups) <= maxKeysTriedAgain || found.count != ""
 	if all {
@@ -203,7 +205,7 @@ func (j *Judge) trial(rules *model.Rules, found *violation, moment int64) *trial
 
 // explained reports whether every key has an explanation, and every count of a prune. joined replaces the two keys that it
 // joins; nil: there is none.
-func (t *trial) explained(rules *model.Rules, joined *joinedKeys) bool {
+func (t *trial) explained(rules *spec.Rules, joined *joinedKeys) bool {
 	counts := newPruneCounts(t.judge.prunes)
 	fits := func(g *keyGroup) bool {
 		f, limit := t.judge.explainKey(rules, g, counts, &Judgement{})
@@ -260,7 +262,7 @@ func (j *joinedKeys) replaces(g *keyGroup) bool {
 func (t *trial) join(first, second *keyGroup) *joinedKeys {
 	both := &joinedKeys{keyGroup{key: first.key}, second.key}
 	events := slices.Concat(eventsUntil(first.events, t.moment), eventsUntil(second.events, t.moment))
-	slices.SortFunc(events, func(a, b *model.Event) int { return a.ID - b.ID })
+	slices.SortFunc(events, func(a, b *spec.Event) int { return a.ID - b.ID })
 	for i, e := range events {
 		switch {
 		case i > 0 && events[i-1].ID == e.ID: // a prune is in both groups

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // maxCallsTried limits how many earlier calls are tried as the cause of a violation.
@@ -13,7 +15,7 @@ const maxCallsTried = 100
 // answer can also be right and only show an earlier mistake: a message is claimed again because a prune has removed its
 // record too early. So a call is the cause if the history has an explanation once this call alone may violate the
 // invariant.
-func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *violation) {
+func (j *Judge) findCause(rules *spec.Rules, id model.InvariantID, found *violation) {
 	found.cause = found.event
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if found.count != "" || at < 0 || id == model.KeysIndependent {
@@ -21,8 +23,8 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 	}
 	g := j.groups[at]
 	g.events = eventsUntil(g.events, found.moment)
-	var last *model.Event               // the one of the violation, as it was at that moment
-	var earlier, removed []*model.Event // latest first
+	var last *spec.Event               // the one of the violation, as it was at that moment
+	var earlier, removed []*spec.Event // latest first
 	for _, e := range slices.Backward(g.events) {
 		switch {
 		case e.ID == found.event.ID:
@@ -34,7 +36,7 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 			earlier = append(earlier, e)
 		}
 	}
-	for _, e := range slices.Concat(removed, []*model.Event{last}, earlier) {
+	for _, e := range slices.Concat(removed, []*spec.Event{last}, earlier) {
 		if e != nil && j.isCause(rules, id, g, e) {
 			found.cause = &j.events[e.ID-1]
 			return
@@ -43,12 +45,12 @@ func (j *Judge) findCause(rules *model.Rules, id model.InvariantID, found *viola
 }
 
 // isCause reports whether the operations of a key have an explanation once this one alone may violate the invariant.
-func (j *Judge) isCause(rules *model.Rules, id model.InvariantID, g keyGroup, e *model.Event) bool {
+func (j *Judge) isCause(rules *spec.Rules, id model.InvariantID, g keyGroup, e *spec.Event) bool {
 	return j.fitsUnder(rules, rules.Excusing(id), g, e)
 }
 
 // fitsUnder is isCause for any wider rules.
-func (j *Judge) fitsUnder(rules, wider *model.Rules, g keyGroup, e *model.Event) bool {
+func (j *Judge) fitsUnder(rules, wider *spec.Rules, g keyGroup, e *spec.Event) bool {
 	alone := *e
 	alone.Under = wider
 	at := slices.Index(g.events, e)
@@ -59,7 +61,7 @@ func (j *Judge) fitsUnder(rules, wider *model.Rules, g keyGroup, e *model.Event)
 
 // findBlindReplay looks for a Replay that reopened a message which was not DEAD. Its answer is right, and only a later one shows
 // what it did.
-func (j *Judge) findBlindReplay(rules *model.Rules, found *violation) bool {
+func (j *Judge) findBlindReplay(rules *spec.Rules, found *violation) bool {
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if at < 0 {
 		return false
@@ -76,7 +78,7 @@ func (j *Judge) findBlindReplay(rules *model.Rules, found *violation) bool {
 }
 
 // mayCause reports whether a call of this kind can violate the invariant so that only a later answer shows it.
-func mayCause(id model.InvariantID, e *model.Event) bool {
+func mayCause(id model.InvariantID, e *spec.Event) bool {
 	switch id {
 	case model.SurvivesRestart:
 		return e.Kind == model.ServerCrash
@@ -91,7 +93,7 @@ func mayCause(id model.InvariantID, e *model.Event) bool {
 }
 
 // hasOrder reports whether some order of a key's operations explains all answers.
-func (j *Judge) hasOrder(rules *model.Rules, g keyGroup) bool {
+func (j *Judge) hasOrder(rules *spec.Rules, g keyGroup) bool {
 	f, limit := j.explainKey(rules, &g, newPruneCounts(j.prunes), &Judgement{})
 	return f == nil && limit == ""
 }
@@ -99,7 +101,7 @@ func (j *Judge) hasOrder(rules *model.Rules, g keyGroup) bool {
 // findIdleCompletion looks for a late commit that was accepted and wrote no effect, if a message seems to be claimed again
 // after it was DONE. The store was free to refuse the commit, but not to answer ok. Then the claim is right, and the commit is
 // the cause.
-func (j *Judge) findIdleCompletion(rules *model.Rules, id model.InvariantID, found *violation) bool {
+func (j *Judge) findIdleCompletion(rules *spec.Rules, id model.InvariantID, found *violation) bool {
 	if found.cause != found.event || !found.event.Granted() || id != model.DoneStaysDone && id != model.RememberedInWindow {
 		return false
 	}
@@ -114,7 +116,7 @@ func (j *Judge) findIdleCompletion(rules *model.Rules, id model.InvariantID, fou
 				continue
 			}
 			o, refused, tried := *e.Operation, *e, g
-			o.Answer, refused.Operation = model.Answer{Outcome: model.NotApplied, Refusal: model.Fenced}, &o
+			o.Answer, refused.Operation = history.Answer{Outcome: model.NotApplied, Refusal: history.Fenced}, &o
 			tried.events = slices.Clone(g.events)
 			tried.events[slices.Index(g.events, e)] = &refused
 			if j.hasOrder(rules, tried) {
@@ -128,13 +130,13 @@ func (j *Judge) findIdleCompletion(rules *model.Rules, id model.InvariantID, fou
 
 // statesBefore returns the states in which the record can have been before a call of a key without overlapping
 // operations. It returns nil if that is not known.
-func (j *Judge) statesBefore(rules *model.Rules, key model.Key, e *model.Event) model.Possible {
+func (j *Judge) statesBefore(rules *spec.Rules, key model.Key, e *spec.Event) spec.Possible {
 	for i := range j.groups {
 		g := &j.groups[i]
 		if g.key != key || g.overlaps {
 			continue
 		}
-		states := model.Fresh()
+		states := spec.Fresh()
 		for _, before := range g.events {
 			if before.ID == e.ID {
 				return states

@@ -6,28 +6,30 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // RecordStep is one operation and what the contract has one record be before and after it.
 type RecordStep struct {
 	Operation     int // its number
 	Key           model.Key
-	Before, After model.Possible
+	Before, After spec.Possible
 	// Unexplained is set if no correct store gives this answer. The record then stays as it was.
 	Unexplained bool
 }
 
 // FollowRecords follows each record through a history, in an order that explains the answers. A Prune and a server crash are
 // listed only for the records that they changed. A record whose order was not found in time is left out.
-func (j *Judge) FollowRecords(h *model.History) []RecordStep {
-	events := h.Events()
-	rules := model.NewRules(h.Contract)
+func (j *Judge) FollowRecords(h *history.History) []RecordStep {
+	events := spec.EventsOf(h)
+	rules := spec.NewRules(h.Contract)
 	j.budget = newTimeBudget(j.Timeout)
 	j.group(events)
 	var all []RecordStep
 	for i := range j.groups {
 		g := &j.groups[i]
-		now := model.Fresh()
+		now := spec.Fresh()
 		for _, in := range j.order(rules, g) {
 			next := now.Next(rules, in.Event)
 			if in.times > 0 {
@@ -48,7 +50,7 @@ func (j *Judge) FollowRecords(h *model.History) []RecordStep {
 
 // order returns the operations of a key in an order that explains the answers. If there is none, it explains as many as
 // possible, and the others follow in the order of their calls. It returns nil if the search took too long.
-func (j *Judge) order(rules *model.Rules, g *keyGroup) []*placedOperation {
+func (j *Judge) order(rules *spec.Rules, g *keyGroup) []*placedOperation {
 	var order []*placedOperation
 	if !g.overlaps {
 		for _, e := range g.events {

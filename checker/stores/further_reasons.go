@@ -6,6 +6,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // MaxReasons limits how many causes a report lists.
@@ -18,7 +20,7 @@ const furtherShare = 5
 // furtherReasons looks for violations that the first reason does not explain, and returns all reasons, the one with the
 // worst consequence first. After a wrong record, later answers about the same message look wrong, too. So only another
 // message can show another cause then.
-func (j *Judge) furtherReasons(h *model.History, first *report.Reason) []report.Reason {
+func (j *Judge) furtherReasons(h *history.History, first *report.Reason) []report.Reason {
 	all := []report.Reason{*first}
 	timeLeft := newTimeBudget(j.Timeout).key / furtherShare
 	j.timeLeft = &timeLeft
@@ -49,7 +51,7 @@ func explains(r, other *report.Reason) bool {
 	return sameMessage && r.Fields == nil || SameCause(r, other)
 }
 
-func symptomOf(e *model.Event) report.Symptom {
+func symptomOf(e *spec.Event) report.Symptom {
 	switch {
 	case completes(e.Kind) && e.Answer.Outcome == model.OK:
 		return report.AcceptedCompletion

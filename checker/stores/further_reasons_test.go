@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 const twoCauses = `effectonce history 1
@@ -22,7 +23,7 @@ end 3
 `
 
 func TestFirstReasonDoesNotWaitForFurtherOnes(t *testing.T) {
-	h, err := model.Parse(twoCauses)
+	h, err := history.Parse(twoCauses)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the explanations in testdata; the expected verdicts and invariants stay")
@@ -70,9 +71,9 @@ func goldensOf(t testing.TB) []golden {
 	return all
 }
 
-func (g golden) parse(t *testing.T) *model.History {
+func (g golden) parse(t *testing.T) *history.History {
 	t.Helper()
-	h, err := model.Parse(g.history)
+	h, err := history.Parse(g.history)
 	if err != nil {
 		t.Fatalf("%s: %v", g.file, err)
 	}

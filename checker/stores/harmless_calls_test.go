@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // historyWith returns a history of a store by key that accepts both risks. Each call is "worker call -> answer".
-func historyWith(t *testing.T, harmless string, calls []string) *model.History {
+func historyWith(t *testing.T, harmless string, calls []string) *history.History {
 	t.Helper()
 	text := "effectonce history 1\nstore \"s\"\nscenario \"stepped\"\nseed 1\nepoch 2026-01-01T00:00:00Z\n" +
 		"contract no-record=yes accepts-missing=yes releases-by-key=yes releases-at-once=yes no-count=yes\n" +
@@ -20,7 +20,7 @@ func historyWith(t *testing.T, harmless string, calls []string) *model.History {
 		worker, call, _ := strings.Cut(call, " ")
 		text += fmt.Sprintf("op %d %s/%s %s\n", i+1, worker, worker[1:], strings.Replace(call, " m ", ` "c" "m" `, 1))
 	}
-	h, err := model.Parse(text + fmt.Sprintf("end %d\n", len(calls)))
+	h, err := history.Parse(text + fmt.Sprintf("end %d\n", len(calls)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 func TestUnknownHarmlessCallIsRefused(t *testing.T) {
 	text := historyWith(t, "harmless release finds=done\n", nil).Print()
 	for _, wrong := range []string{"release finds=gone", "unlock finds=done", "release"} {
-		if _, err := model.Parse(strings.Replace(text, "release finds=done", wrong, 1)); err == nil {
+		if _, err := history.Parse(strings.Replace(text, "release finds=done", wrong, 1)); err == nil {
 			t.Errorf("%q was read", wrong)
 		}
 	}

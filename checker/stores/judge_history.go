@@ -9,6 +9,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // Judge judges histories, one after the other. It reuses its buffers, so it is not safe for concurrent use. The zero
@@ -27,11 +29,11 @@ type Judge struct {
 	// for all of them.
 	Together []model.Key
 
-	events  []model.Event
+	events  []spec.Event
 	keys    map[model.Key]int
 	groups  []keyGroup
-	prunes  []*model.Event
-	keyless []*model.Event // prunes and server crashes
+	prunes  []*spec.Event
+	keyless []*spec.Event // prunes and server crashes
 
 	sequential sequentialCheck
 	budget     timeBudget
@@ -43,7 +45,7 @@ type Judgement struct {
 	Verdict    report.Verdict
 	Limit      string
 	Reason     *report.Reason
-	Situations model.Situations // the situations that the history reached
+	Situations spec.Situations // the situations that the history reached
 	Counts     report.Counts
 	Effects    report.Effects
 	ByKey      map[model.Key]report.Effects // nil unless Judge.ByKey is set
@@ -58,7 +60,7 @@ type Judgement struct {
 // keyGroup holds the operations of one key.
 type keyGroup struct {
 	key      model.Key
-	events   []*model.Event
+	events   []*spec.Event
 	overlaps bool // at least two of the operations overlap
 	violated bool
 }
@@ -66,17 +68,17 @@ type keyGroup struct {
 // violation is the first operation that the contract does not explain.
 type violation struct {
 	key    model.Key // empty for a wrong prune count
-	event  *model.Event
+	event  *spec.Event
 	moment int64 // the history had an explanation until this moment
 	late   bool  // porcupine ran out of time, so an earlier operation may be the first one without an explanation
-	before model.Possible
+	before spec.Possible
 	count  string // why a prune count is wrong; empty for other violations
 
 	// wrong lists the fields in which the answer differs from the record. It is nil if the decision itself is wrong.
-	wrong []model.WrongField
-	cause *model.Event // the call that violated the invariant; event may only show it
-	risky bool         // the cause is a move that a risk would allow
-	idle  bool         // the cause is a completion that was accepted and changed nothing
+	wrong []spec.WrongField
+	cause *spec.Event // the call that violated the invariant; event may only show it
+	risky bool        // the cause is a move that a risk would allow
+	idle  bool        // the cause is a completion that was accepted and changed nothing
 
 	otherEffect bool // the answers are right, but the ledger has another effect
 	invented    bool // the cause is an answer that did not come from the server
@@ -84,15 +86,15 @@ type violation struct {
 	ignoredFault bool
 }
 
-// Judge judges a history. It panics if the history is invalid. Call [model.History.Validate] first if another program
-// recorded the history; [model.Parse] already does.
-func (j *Judge) Judge(h *model.History) Judgement {
+// Judge judges a history. It panics if the history is invalid. Call [history.History.Validate] first if another program
+// recorded the history; [history.Parse] already does.
+func (j *Judge) Judge(h *history.History) Judgement {
 	if err := h.Validate(); err != nil {
 		panic(fmt.Sprintf("checker: judge: %v", err))
 	}
-	events := h.Events()
+	events := spec.EventsOf(h)
 	j.sequential.faults = h.Faults
-	rules := model.NewRules(h.Contract)
+	rules := spec.NewRules(h.Contract)
 	out := Judgement{Verdict: report.Pass}
 	if j.ByKey {
 		out.ByKey = map[model.Key]report.Effects{}
@@ -124,7 +126,7 @@ func (j *Judge) Judge(h *model.History) Judgement {
 }
 
 // reasonBesideAnswers returns what is wrong with a history whose answers are right, or nil.
-func reasonBesideAnswers(h *model.History, rules *model.Rules, events []model.Event) *report.Reason {
+func reasonBesideAnswers(h *history.History, rules *spec.Rules, events []spec.Event) *report.Reason {
 	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events), blockedMessage(rules, events)); r != nil {
 		return r
 	}
@@ -145,7 +147,7 @@ func isOutOfConnections(text string) bool {
 }
 
 // Report turns a judgement into a report.
-func (j *Judge) Report(h *model.History, of Judgement) report.Report {
+func (j *Judge) Report(h *history.History, of Judgement) report.Report {
 	r := report.Report{
 		Schema: report.Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
 		Verdict: of.Verdict, Limit: of.Limit, Counts: of.Counts, Effects: of.Effects,
@@ -171,7 +173,7 @@ func (j *Judge) Report(h *model.History, of Judgement) report.Report {
 }
 
 // Check judges one history and returns the report.
-func Check(h *model.History) report.Report {
+func Check(h *history.History) report.Report {
 	var j Judge
 	r := j.Report(h, j.Judge(h))
 	if h.Contract.Clock == model.ServerClock && slices.ContainsFunc(h.Operations, lacksServerTime) {
@@ -181,7 +183,7 @@ func Check(h *model.History) report.Report {
 }
 
 // lacksServerTime reports whether a successful call for a message has no bounds on the server's clock.
-func lacksServerTime(o model.Operation) bool {
+func lacksServerTime(o history.Operation) bool {
 	if !o.Kind.Keyed() || o.Answer.Outcome != model.OK {
 		return false
 	}
@@ -189,7 +191,7 @@ func lacksServerTime(o model.Operation) bool {
 }
 
 // group sorts the events by key. A Prune or a server crash belongs to every key that was called before it ended.
-func (j *Judge) group(events []model.Event) {
+func (j *Judge) group(events []spec.Event) {
 	if j.keys == nil {
 		j.keys = map[model.Key]int{}
 	}
@@ -231,7 +233,7 @@ func (j *Judge) newGroup(key model.Key) int {
 
 // addOverlapping adds the prunes and server crashes that were still running when the key was first called, because they
 // may affect its record.
-func (j *Judge) addOverlapping(g int, first *model.Event) {
+func (j *Judge) addOverlapping(g int, first *spec.Event) {
 	for _, e := range j.keyless {
 		if overlap(e, first) {
 			j.groups[g].add(e)
@@ -239,7 +241,7 @@ func (j *Judge) addOverlapping(g int, first *model.Event) {
 	}
 }
 
-func (g *keyGroup) add(e *model.Event) {
+func (g *keyGroup) add(e *spec.Event) {
 	if n := len(g.events); n > 0 && overlap(g.events[n-1], e) {
 		g.overlaps = true
 	}
@@ -247,10 +249,10 @@ func (g *keyGroup) add(e *model.Event) {
 }
 
 // overlap reports whether two operations could have taken effect in either order. Equal moments count as an overlap.
-func overlap(a, b *model.Event) bool { return end(a) >= b.Call && end(b) >= a.Call }
+func overlap(a, b *spec.Event) bool { return end(a) >= b.Call && end(b) >= a.Call }
 
 // explain returns the first violation. If a key could not be decided, limit says why.
-func (j *Judge) explain(rules *model.Rules, out *Judgement) (found *violation, limit string) {
+func (j *Judge) explain(rules *spec.Rules, out *Judgement) (found *violation, limit string) {
 	counts := newPruneCounts(j.prunes)
 	isCountUnknown := false
 	for i := range j.groups {
@@ -293,7 +295,7 @@ func earlier(f, g *violation) *violation {
 	return f
 }
 
-func (j *Judge) explainKey(rules *model.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) (*violation, string) {
+func (j *Judge) explainKey(rules *spec.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) (*violation, string) {
 	if g.overlaps {
 		out.Counts.ConcurrentKeys++
 		counts.addUncertain(g)
@@ -324,7 +326,7 @@ func (j *Judge) explainKey(rules *model.Rules, g *keyGroup, counts *pruneCounts,
 // unknown outcome would otherwise keep porcupine busy for ever.
 const secondCheckTimeout = 200 * time.Millisecond
 
-func (out *Judgement) count(h *model.History, events []model.Event, keys int) {
+func (out *Judgement) count(h *history.History, events []spec.Event, keys int) {
 	out.Counts.Plans, out.Counts.Operations, out.Counts.Keys, out.Counts.Faults = 1, len(events), keys, len(h.Faults)
 	for i := range events {
 		e := &events[i]
@@ -342,8 +344,8 @@ func (out *Judgement) count(h *model.History, events []model.Event, keys int) {
 
 // eventsUntil returns the history as it was at one moment. Calls without an answer by then are pending. An explanation
 // of the whole history also explains every such beginning of it.
-func eventsUntil(events []*model.Event, moment int64) []*model.Event {
-	kept := make([]*model.Event, 0, len(events))
+func eventsUntil(events []*spec.Event, moment int64) []*spec.Event {
+	kept := make([]*spec.Event, 0, len(events))
 	for _, e := range events {
 		if e.Call > moment {
 			break
@@ -351,7 +353,7 @@ func eventsUntil(events []*model.Event, moment int64) []*model.Event {
 		if e.Return > moment || e.Closed > moment {
 			o := *e.Operation
 			if o.Closed = 0; o.Return > moment {
-				o.Return, o.Answer, o.Applied, o.Unseen = 0, model.Answer{}, false, false
+				o.Return, o.Answer, o.Applied, o.Unseen = 0, history.Answer{}, false, false
 			}
 			open := *e
 			open.Operation = &o
@@ -363,7 +365,7 @@ func eventsUntil(events []*model.Event, moment int64) []*model.Event {
 }
 
 // answeredAt returns when the answer came. For a call without an answer, it returns when the call was closed.
-func answeredAt(e *model.Event) int64 {
+func answeredAt(e *spec.Event) int64 {
 	if e.Return != 0 {
 		return e.Return
 	}

@@ -7,14 +7,15 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // busyHistory returns a history of a correct store with eight concurrent workers. One call in lossy has an unknown
 // outcome.
-func busyHistory(seed uint64, calls, keys, prunes, lossy int) *model.History {
+func busyHistory(seed uint64, calls, keys, prunes, lossy int) *history.History {
 	rnd := rand.New(rand.NewPCG(seed, 9))
 	s := &simulation{rnd: rnd, store: newSimulatedStore(model.Contract{}), lossy: lossy}
-	s.h = &model.History{Store: "busy", Epoch: epoch, Faults: []model.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
+	s.h = &history.History{Store: "busy", Epoch: epoch, Faults: []history.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
 	s.kinds = []model.Kind{model.Begin, model.Begin, model.Begin, model.CommitEffect, model.CompleteClaim, model.Lookup}
 	for i := range keys {
 		s.keys = append(s.keys, model.Key{Consumer: "orders", ID: "m-" + strconv.Itoa(i)})
@@ -47,7 +48,7 @@ func BenchmarkConcurrentHistory(b *testing.B) {
 
 // BenchmarkSequentialHistory judges histories of the size that one stepped plan leaves.
 func BenchmarkSequentialHistory(b *testing.B) {
-	var histories []*model.History
+	var histories []*history.History
 	var judge checker.Judge
 	for seed := uint64(0); len(histories) < 100; seed++ {
 		if h := simulate(seed, 30, true); judge.Judge(h).Counts.ConcurrentKeys == 0 {

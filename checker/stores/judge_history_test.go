@@ -12,12 +12,13 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // A Judge reuses its buffers. The result for one history must not depend on the histories before it.
 func TestReusedJudgeGivesSameResult(t *testing.T) {
 	testlevel.CI(t, "it judges many random histories")
-	var histories []*model.History
+	var histories []*history.History
 	var want []checker.Report
 	for _, g := range goldens(t) {
 		histories = append(histories, g.parse(t))
@@ -43,17 +44,17 @@ func TestReusedJudgeGivesSameResult(t *testing.T) {
 }
 
 // slowHistory returns a history that takes too long to check, because this many claims of one key overlap.
-func slowHistory(calls int) *model.History {
-	h := &model.History{Store: "slow", Epoch: epoch, Faults: []model.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
+func slowHistory(calls int) *history.History {
+	h := &history.History{Store: "slow", Epoch: epoch, Faults: []history.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
 	for i := range calls {
-		o := model.Operation{ID: i + 1, Worker: i + 1, Handle: i + 1, Kind: model.Begin, Call: int64(i + 1), Fault: 1}
+		o := history.Operation{ID: i + 1, Worker: i + 1, Handle: i + 1, Kind: model.Begin, Call: int64(i + 1), Fault: 1}
 		o.Key = model.Key{Consumer: "orders", ID: "m-1"}
 		o.Now, o.Lease = epoch.Add(time.Duration(calls-i)*time.Second), time.Duration(1+i%3)*time.Second
 		h.Operations = append(h.Operations, o)
 	}
 	impossible := h.Operations[0]
 	impossible.ID, impossible.Call, impossible.Return, impossible.Fault = calls+1, int64(calls+1), int64(calls+2), 0
-	impossible.Answer = model.Answer{Outcome: model.OK, State: model.Done, Attempts: 1}
+	impossible.Answer = history.Answer{Outcome: model.OK, State: model.Done, Attempts: 1}
 	h.Operations = append(h.Operations, impossible)
 	return h
 }
@@ -107,13 +108,13 @@ func TestPorcupineDisagreesOnlyIfItHadTime(t *testing.T) {
 }
 
 // slowSequentialHistory is a slowHistory whose calls do not overlap.
-func slowSequentialHistory(calls int) *model.History {
+func slowSequentialHistory(calls int) *history.History {
 	h := slowHistory(calls)
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		o.Now = epoch.Add(time.Duration(i) * time.Minute) // each call may have claimed the message or not
 		if o.Call, o.Return = int64(2*i+1), int64(2*i+2); o.Answer.Outcome == model.Unknown {
-			o.Closed, o.Answer.Refusal, o.Answer.Error = o.Return, model.Failed, "unexpected EOF"
+			o.Closed, o.Answer.Refusal, o.Answer.Error = o.Return, history.Failed, "unexpected EOF"
 		}
 	}
 	return h
@@ -121,7 +122,7 @@ func slowSequentialHistory(calls int) *model.History {
 
 func TestUndecidedKeyHidesNoViolationOfAnotherKey(t *testing.T) {
 	h := slowHistory(40)
-	other := model.Operation{ID: 42, Worker: 1, Handle: 1, Kind: model.Complete, Call: 50, Return: 51, Now: epoch}
+	other := history.Operation{ID: 42, Worker: 1, Handle: 1, Kind: model.Complete, Call: 50, Return: 51, Now: epoch}
 	other.Key = model.Key{Consumer: "orders", ID: "m-2"}
 	other.Answer.Outcome = model.OK
 	h.Operations = append(h.Operations, other)
@@ -148,7 +149,7 @@ func TestOneWrongAnswerInLargeHistoryIsFound(t *testing.T) {
 	}
 }
 
-func indexes(h *model.History) func(func(int) bool) {
+func indexes(h *history.History) func(func(int) bool) {
 	return func(yield func(int) bool) {
 		for i := range h.Operations {
 			if !yield(i) {
@@ -193,7 +194,7 @@ func FuzzJudge(f *testing.F) {
 	}
 	judge := checker.Judge{Timeout: 20 * time.Millisecond}
 	f.Fuzz(func(t *testing.T, text string) {
-		h, err := model.Parse(text)
+		h, err := history.Parse(text)
 		if err != nil || len(h.Operations) > 200 {
 			return
 		}
@@ -208,7 +209,7 @@ func FuzzJudge(f *testing.F) {
 
 // While a message is pruned and claimed again, its former owner repeats its completion. That may have come before the prune.
 func TestOverlappingCompletionIsNoLateOwner(t *testing.T) {
-	h, err := model.Parse(`effectonce history 1
+	h, err := history.Parse(`effectonce history 1
 store "own claims"
 scenario ""
 seed 0

@@ -12,6 +12,8 @@ import (
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 func TestJudgingChangesNoHistory(t *testing.T) {
@@ -52,13 +54,13 @@ func TestJudgingChangesNoHistory(t *testing.T) {
 	}))
 }
 
-func isBusyAfterFault(o model.Operation) bool {
+func isBusyAfterFault(o history.Operation) bool {
 	isRefused := o.Kind.Claims() && o.Answer.Outcome == model.OK && !o.Answer.Yes
 	return isRefused && o.Answer.State == model.Processing && o.Fault != 0
 }
 
 // judgeTwice returns the history of a recipe and its findings.
-func judgeTwice(t rapid.TB, stored []golden, r recipe) (*model.History, findings) {
+func judgeTwice(t rapid.TB, stored []golden, r recipe) (*history.History, findings) {
 	t.Helper()
 	h := r.build(t, stored)
 	untouched := r.build(t, stored)
@@ -82,22 +84,22 @@ type findings struct {
 	Report, Checked report.Report
 	Explained       string
 	Records         []stores.RecordStep
-	FirstSteps      [][]model.KeyState // each event, applied to an absent record
+	FirstSteps      [][]spec.KeyState // each event, applied to an absent record
 	MissingFacts    string
 	ContractHint    string
 	KnownLimit      report.Finding
 	WiderContract   model.Contract
 }
 
-func findingsOf(judge *stores.Judge, h *model.History) findings {
+func findingsOf(judge *stores.Judge, h *history.History) findings {
 	var f findings
 	f.Judgement = judge.Judge(h)
 	f.Report = judge.Report(h, f.Judgement)
 	f.Checked = stores.Check(h)
 	f.Explained = f.Report.Explain()
 	f.Records = judge.FollowRecords(h)
-	for _, e := range h.Events() {
-		f.FirstSteps = append(f.FirstSteps, model.Step(h.Contract, model.KeyState{}, e))
+	for _, e := range spec.EventsOf(h) {
+		f.FirstSteps = append(f.FirstSteps, spec.Step(h.Contract, spec.KeyState{}, e))
 	}
 	if f.Judgement.Reason != nil {
 		f.MissingFacts = judge.MissingFacts(h, f.Judgement.Reason)
@@ -119,7 +121,7 @@ type recipe struct {
 	edits []uint64 // one seed for each edit
 }
 
-func (r recipe) build(t rapid.TB, stored []golden) *model.History {
+func (r recipe) build(t rapid.TB, stored []golden) *history.History {
 	h := r.unedited(t, stored)
 	for _, seed := range r.edits {
 		edited := *h
@@ -134,12 +136,12 @@ func (r recipe) build(t rapid.TB, stored []golden) *model.History {
 	return h
 }
 
-func (r recipe) unedited(t rapid.TB, stored []golden) *model.History {
+func (r recipe) unedited(t rapid.TB, stored []golden) *history.History {
 	at := r.base % (2 * len(stored))
 	if at >= len(stored) {
 		return simulate(uint64(r.base), simulatedCalls, r.base%4 != 0)
 	}
-	h, err := model.Parse(stored[at].history)
+	h, err := history.Parse(stored[at].history)
 	if err != nil {
 		t.Fatalf("%s: %v", stored[at].file, err)
 	}
@@ -149,7 +151,7 @@ func (r recipe) unedited(t rapid.TB, stored []golden) *model.History {
 func oneOf[T any](rnd *rand.Rand, choices ...T) T { return choices[rnd.IntN(len(choices))] }
 
 // editContract flips some of the contract's flags. It finds them by reflection, so that a new flag takes part at once.
-func editContract(h *model.History, rnd *rand.Rand) {
+func editContract(h *history.History, rnd *rand.Rand) {
 	c := &h.Contract
 	for _, field := range reflect.ValueOf(c).Elem().Fields() {
 		if field.Kind() == reflect.Bool && rnd.IntN(6) == 0 {
@@ -169,7 +171,7 @@ func editContract(h *model.History, rnd *rand.Rand) {
 }
 
 // widenContract waives an invariant or accepts a risk.
-func widenContract(h *model.History, rnd *rand.Rand) {
+func widenContract(h *history.History, rnd *rand.Rand) {
 	c := &h.Contract
 	if rnd.IntN(3) == 0 {
 		c.Waivers = append(c.Waivers, model.Waiver{Invariant: oneOf(rnd, stores.AllReasons()...), Reason: "generated"})
@@ -179,12 +181,12 @@ func widenContract(h *model.History, rnd *rand.Rand) {
 	c.Accepted = append(c.Accepted, model.Acceptance{Risk: risk, Reason: "generated"})
 	c.ReleasesByKey = rnd.IntN(2) == 0
 	if rnd.IntN(3) == 0 {
-		finds := oneOf(rnd, model.FoundNothing, model.FoundExpired, model.FoundReleased, model.FoundSuccessor, model.FoundDone)
-		h.Harmless = append(h.Harmless, model.HarmlessCall{Kind: oneOf(rnd, model.Release, model.Complete, model.CompleteClaim), Finds: finds})
+		finds := oneOf(rnd, history.FoundNothing, history.FoundExpired, history.FoundReleased, history.FoundSuccessor, history.FoundDone)
+		h.Harmless = append(h.Harmless, history.HarmlessCall{Kind: oneOf(rnd, model.Release, model.Complete, model.CompleteClaim), Finds: finds})
 	}
 }
 
-func editOperation(h *model.History, rnd *rand.Rand) {
+func editOperation(h *history.History, rnd *rand.Rand) {
 	o := &h.Operations[rnd.IntN(len(h.Operations))]
 	switch rnd.IntN(7) {
 	case 0:
@@ -216,17 +218,17 @@ func editOperation(h *model.History, rnd *rand.Rand) {
 }
 
 // addFault lets a fault hit a call, which may keep its answer.
-func addFault(h *model.History, rnd *rand.Rand) {
+func addFault(h *history.History, rnd *rand.Rand) {
 	o := &h.Operations[rnd.IntN(len(h.Operations))]
 	o.Fault = len(h.Faults) + 1
-	name := oneOf(rnd, "reply-lost", "request-lost", model.ContextCancelled)
-	h.Faults = append(h.Faults, model.Fault{ID: o.Fault, Name: name, Worker: o.Worker, Request: 1, From: o.Call, To: o.Return})
+	name := oneOf(rnd, "reply-lost", "request-lost", history.ContextCancelled)
+	h.Faults = append(h.Faults, history.Fault{ID: o.Fault, Name: name, Worker: o.Worker, Request: 1, From: o.Call, To: o.Return})
 	o.Answer = oneOf(rnd, o.Answer, busy(), someAnswer(rnd))
 }
 
 // addLateCall lets the worker of some claim make one more call, after all others.
-func addLateCall(h *model.History, rnd *rand.Rand) {
-	claims := slices.DeleteFunc(slices.Clone(h.Operations), func(o model.Operation) bool { return !o.Granted() })
+func addLateCall(h *history.History, rnd *rand.Rand) {
+	claims := slices.DeleteFunc(slices.Clone(h.Operations), func(o history.Operation) bool { return !o.Granted() })
 	if len(claims) == 0 {
 		return
 	}
@@ -240,18 +242,18 @@ func addLateCall(h *model.History, rnd *rand.Rand) {
 		o.Call = max(o.Call, earlier.Call+1, earlier.Return+1)
 	}
 	o.Return = o.Call + 1
-	o.Answer = oneOf(rnd, model.Answer{Outcome: model.OK}, o.Answer, someAnswer(rnd))
+	o.Answer = oneOf(rnd, history.Answer{Outcome: model.OK}, o.Answer, someAnswer(rnd))
 	h.Operations = append(h.Operations, o)
 }
 
 // busy refuses a claim or a delivery, because another worker has the message.
-func busy() model.Answer {
-	return model.Answer{Outcome: model.OK, State: model.Processing, DeliveryResult: model.ResultInFlight}
+func busy() history.Answer {
+	return history.Answer{Outcome: model.OK, State: model.Processing, DeliveryResult: model.ResultInFlight}
 }
 
-func someAnswer(rnd *rand.Rand) model.Answer {
+func someAnswer(rnd *rand.Rand) history.Answer {
 	return oneOf(rnd,
-		model.Answer{Outcome: model.OK, State: oneOf(rnd, model.Absent, model.Processing, model.Done, model.Mismatch)},
-		model.Answer{Outcome: model.Unknown, Refusal: model.Failed},
-		model.Answer{Outcome: model.NotApplied, Refusal: oneOf(rnd, model.Failed, model.NotFound)})
+		history.Answer{Outcome: model.OK, State: oneOf(rnd, model.Absent, model.Processing, model.Done, model.Mismatch)},
+		history.Answer{Outcome: model.Unknown, Refusal: history.Failed},
+		history.Answer{Outcome: model.NotApplied, Refusal: oneOf(rnd, history.Failed, history.NotFound)})
 }

@@ -7,11 +7,13 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // KnownLimit looks for the fewest designs and risks with which a violated history passes. It returns the finding that offers them,
 // and the contract that states them. The finding has no lines if nothing explains the history.
-func KnownLimit(h *model.History) (report.Finding, model.Contract) {
+func KnownLimit(h *history.History) (report.Finding, model.Contract) {
 	offered := slices.DeleteFunc(likelyFacts(h), func(f possibleFact) bool { return f.line == "" })
 	needed := new(Judge).fewestToPass(h, append(offered, likelyRisks(h)...))
 	var found report.Finding
@@ -28,7 +30,7 @@ func KnownLimit(h *model.History) (report.Finding, model.Contract) {
 
 // likelyRisks lists the risks that allow further answers and that the contract does not accept yet. LateWorker comes last, because
 // a slow machine can make any worker late.
-func likelyRisks(h *model.History) (risks []possibleFact) {
+func likelyRisks(h *history.History) (risks []possibleFact) {
 	add := func(risk model.Risk, needs, fix string) {
 		if h.Contract.Accepts(risk) {
 			return
@@ -37,7 +39,7 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 			needs: "This needs " + needs + ".",
 			fix:   fix + ", accept the risk:",
 			line:  wording.LineToAccept(risk),
-			set:   func(h *model.History) { h.Contract = assuming(h.Contract, risk) },
+			set:   func(h *history.History) { h.Contract = assuming(h.Contract, risk) },
 		})
 	}
 	fixOfLate := "Let Complete write DONE only if the record still has its claim, and return an error otherwise."
@@ -67,29 +69,29 @@ func likelyRisks(h *model.History) (risks []possibleFact) {
 }
 
 // namesEachClaim is false for a store that needs all of LateWorker anyway, because its calls go by key.
-func namesEachClaim(h *model.History) bool {
+func namesEachClaim(h *history.History) bool {
 	return !h.Contract.ReleasesByKey && !completesByKey(h)
 }
 
-func completesByKey(h *model.History) bool {
-	return slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Complete })
+func completesByKey(h *history.History) bool {
+	return slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Kind == model.Complete })
 }
 
 // isOfRiskyRelease reports whether a release by key explains the history. A record that such a release has removed looks as if it
 // had expired.
-func isOfRiskyRelease(h *model.History) bool {
+func isOfRiskyRelease(h *history.History) bool {
 	return hasReleaseByKey(h) && new(Judge).fewestToPass(h, likelyRisks(h)) != nil
 }
 
-func hasReleaseByKey(h *model.History) bool {
-	return h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.Release })
+func hasReleaseByKey(h *history.History) bool {
+	return h.Contract.ReleasesByKey && slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Kind == model.Release })
 }
 
 // claimsBesideCompletion reports whether a claim is granted while a completion runs. The answers are the same if the completion
 // changes nothing, and if the claim overwrites its DONE.
-func claimsBesideCompletion(h *model.History) bool {
-	return slices.ContainsFunc(h.Operations, func(claim model.Operation) bool {
-		return claim.Granted() && slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
+func claimsBesideCompletion(h *history.History) bool {
+	return slices.ContainsFunc(h.Operations, func(claim history.Operation) bool {
+		return claim.Granted() && slices.ContainsFunc(h.Operations, func(o history.Operation) bool {
 			overlaps := o.Call < claim.Return && claim.Call < o.Return
 			return completes(o.Kind) && o.Key == claim.Key && overlaps
 		})
@@ -98,9 +100,9 @@ func claimsBesideCompletion(h *model.History) bool {
 
 // releasesWhatItCompletes reports whether a claim is released and completed at the same time. The answers are the same if the
 // completion changes nothing, and if the release removes its DONE.
-func releasesWhatItCompletes(h *model.History) bool {
-	return slices.ContainsFunc(h.Operations, func(release model.Operation) bool {
-		return release.Kind == model.Release && slices.ContainsFunc(h.Operations, func(o model.Operation) bool {
+func releasesWhatItCompletes(h *history.History) bool {
+	return slices.ContainsFunc(h.Operations, func(release history.Operation) bool {
+		return release.Kind == model.Release && slices.ContainsFunc(h.Operations, func(o history.Operation) bool {
 			overlaps := o.Call < release.Return && release.Call < o.Return
 			return completes(o.Kind) && o.Claim == release.Claim && overlaps
 		})
@@ -116,7 +118,7 @@ func assuming(c model.Contract, risks ...model.Risk) model.Contract {
 
 // findRiskyCall looks for a release by key that removed another record, or a late completion that changed nothing. Both return nil,
 // so only a later answer shows what they did.
-func (j *Judge) findRiskyCall(rules *model.Rules, found *violation) bool {
+func (j *Judge) findRiskyCall(rules *spec.Rules, found *violation) bool {
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if at < 0 || !rules.NoTimes || found.count != "" {
 		return false
@@ -139,19 +141,19 @@ func (j *Judge) findRiskyCall(rules *model.Rules, found *violation) bool {
 
 // brokenByRelease returns the invariant that a release by key has violated. That depends on whether its worker removed its own DONE,
 // or had lost its claim in a takeover.
-func (j *Judge) brokenByRelease(release *model.Event) model.InvariantID {
+func (j *Judge) brokenByRelease(release *spec.Event) model.InvariantID {
 	since := j.events[release.Presented:release.ID]
-	isOwnCompletion := func(e model.Event) bool {
+	isOwnCompletion := func(e spec.Event) bool {
 		return e.Key == release.Key && completes(e.Kind) && e.Handle == release.Handle
 	}
-	isTakeover := func(e model.Event) bool { return e.Key == release.Key && e.Granted() }
+	isTakeover := func(e spec.Event) bool { return e.Key == release.Key && e.Granted() }
 	if slices.ContainsFunc(since, isOwnCompletion) && !slices.ContainsFunc(since, isTakeover) {
 		return model.DoneStaysDone
 	}
 	return model.StaleClaimRefused
 }
 
-func whatRiskyCallDid(e *model.Event) string {
+func whatRiskyCallDid(e *spec.Event) string {
 	if e.Kind == model.Release {
 		return "it takes no fencing token, and removed a record that was not its claim"
 	}
@@ -159,7 +161,7 @@ func whatRiskyCallDid(e *model.Event) string {
 }
 
 // excused returns the messages of a passed history whose answers need an accepted risk, each with those risks.
-func (j *Judge) excused(rules *model.Rules) map[model.Key][]model.Risk {
+func (j *Judge) excused(rules *spec.Rules) map[model.Key][]model.Risk {
 	if len(rules.Accepted) == 0 {
 		return nil
 	}

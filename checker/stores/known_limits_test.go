@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestExcusesOfBrokenCallsAreNarrow(t *testing.T) {
@@ -85,7 +85,7 @@ end 3
 }
 
 func TestLateReleaseIsNoWindowFromTheClaim(t *testing.T) {
-	h, err := model.Parse(`effectonce history 1
+	h, err := history.Parse(`effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -108,7 +108,7 @@ end 4
 
 // The release may have read PROCESSING, and then deleted the DONE. No lease has ended.
 func TestReleaseBesideCompletionIsNamed(t *testing.T) {
-	h, err := model.Parse(`effectonce history 1
+	h, err := history.Parse(`effectonce history 1
 store "by hand"
 scenario ""
 seed 0

@@ -9,12 +9,13 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // possibleFact is a fact that a correct store may need in its contract.
 type possibleFact struct {
 	hint   string
-	set    func(*model.History) // changes a shallow copy
+	set    func(*history.History) // changes a shallow copy
 	ofTime bool
 	// line states the fact in a test. If it is empty, a run cannot assume the fact. See [report.Finding] for the others.
 	line, needs, fix string
@@ -36,7 +37,7 @@ const fewestAttempts = 3
 
 // likelyFacts lists the facts that the contract lacks and that fit the kind of answers in a history. It leaves out the
 // facts that accept a harm, such as LosesOnCrash. If two facts explain a history, the earlier one is named.
-func likelyFacts(h *model.History) []possibleFact {
+func likelyFacts(h *history.History) []possibleFact {
 	var likely []possibleFact
 	for _, f := range slices.Concat(factsOfAnswers(h), factsOfRetention(h), factsOfLimits(h)) {
 		if !f.fits {
@@ -44,7 +45,7 @@ func likelyFacts(h *model.History) []possibleFact {
 		}
 		likely = append(likely, possibleFact{
 			hint:  "If " + f.means + ", set Contract." + f.field + ".",
-			set:   func(h *model.History) { f.set(&h.Contract) },
+			set:   func(h *history.History) { f.set(&h.Contract) },
 			line:  lineToState(f.field, f.set),
 			needs: "This is right if " + f.means + ".",
 			fix:   "If that is your design, state it:",
@@ -54,17 +55,17 @@ func likelyFacts(h *model.History) []possibleFact {
 }
 
 // factsOfAnswers are about what the store's calls return and accept.
-func factsOfAnswers(h *model.History) []contractFact {
+func factsOfAnswers(h *history.History) []contractFact {
 	c := h.Contract.WithDefaults()
-	has := func(matches func(model.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
-	claims := has(func(o model.Operation) bool { return o.Kind.Claims() })
+	has := func(matches func(history.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
+	claims := has(func(o history.Operation) bool { return o.Kind.Claims() })
 	_, attempts, _ := highestNumbers(h)
-	returnsLeaseEnd := func(o model.Operation) bool { return o.Answer.LeaseUntil != model.NoInstant }
-	isClaimWithoutState := func(o model.Operation) bool {
+	returnsLeaseEnd := func(o history.Operation) bool { return o.Answer.LeaseUntil != model.NoInstant }
+	isClaimWithoutState := func(o history.Operation) bool {
 		return o.Kind.Claims() && o.Answer.Outcome == model.OK && o.Answer.State == model.Absent
 	}
-	isAcceptedComplete := func(o model.Operation) bool { return o.Kind == model.Complete && o.Answer.Outcome == model.OK }
-	isFailedFencedCompletion := func(o model.Operation) bool {
+	isAcceptedComplete := func(o history.Operation) bool { return o.Kind == model.Complete && o.Answer.Outcome == model.OK }
+	isFailedFencedCompletion := func(o history.Operation) bool {
 		return completes(o.Kind) && o.Kind.Fenced() && o.Answer.Outcome != model.OK
 	}
 	return []contractFact{{
@@ -93,7 +94,7 @@ func factsOfAnswers(h *model.History) []contractFact {
 		field: "RefusesRepeat",
 		set:   func(c *model.Contract) { c.RefusesRepeat = true },
 	}, {
-		fits:  !c.ReleasesAtOnce && has(func(o model.Operation) bool { return o.Kind == model.Release }),
+		fits:  !c.ReleasesAtOnce && has(func(o history.Operation) bool { return o.Kind == model.Release }),
 		means: "Release has no delay",
 		field: "ReleasesAtOnce",
 		set:   func(c *model.Contract) { c.ReleasesAtOnce = true },
@@ -101,16 +102,16 @@ func factsOfAnswers(h *model.History) []contractFact {
 }
 
 // factsOfRetention are about when and how the store removes records.
-func factsOfRetention(h *model.History) []contractFact {
+func factsOfRetention(h *history.History) []contractFact {
 	c := h.Contract.WithDefaults()
-	has := func(matches func(model.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
-	claims := has(func(o model.Operation) bool { return o.Kind.Claims() })
-	prunes := has(func(o model.Operation) bool { return o.Kind == model.Prune })
+	has := func(matches func(history.Operation) bool) bool { return slices.ContainsFunc(h.Operations, matches) }
+	claims := has(func(o history.Operation) bool { return o.Kind.Claims() })
+	prunes := has(func(o history.Operation) bool { return o.Kind == model.Prune })
 	expires := c.Retention == model.ByItself
 	removes := prunes || expires
 	pruned, _, _ := highestNumbers(h)
 
-	leftRecord := c.NoAttempts && has(func(o model.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
+	leftRecord := c.NoAttempts && has(func(o history.Operation) bool { return o.Kind == model.ApplyOnce && o.Answer.Outcome != model.OK })
 	hidesWindowStart := (c.NoTimes && claims) || leftRecord
 	mayRemoveByOwnClock := (prunes && c.ClockError > 0) || expires
 	mayCountFromClaim := hidesWindowStart && mayRemoveByOwnClock && !isOfLostCompletion(h)
@@ -143,7 +144,7 @@ func factsOfRetention(h *model.History) []contractFact {
 }
 
 // treatsAsNew reports whether an answer is that for a message without a DONE record.
-func treatsAsNew(o *model.Operation) bool {
+func treatsAsNew(o *history.Operation) bool {
 	switch {
 	case o.Granted():
 		return true
@@ -157,7 +158,7 @@ func treatsAsNew(o *model.Operation) bool {
 
 // forgetsDone reports whether an answer shows that a DONE record has gone. Without that, a TTL would only excuse a Prune that
 // removes nothing.
-func forgetsDone(h *model.History) bool {
+func forgetsDone(h *history.History) bool {
 	isDone := map[model.Key]bool{}
 	for i := range h.Operations {
 		o := &h.Operations[i]
@@ -178,14 +179,14 @@ func forgetsDone(h *model.History) bool {
 }
 
 // factsOfLimits are about the store's batch size, attempts and precision.
-func factsOfLimits(h *model.History) []contractFact {
+func factsOfLimits(h *history.History) []contractFact {
 	c := h.Contract.WithDefaults()
 	pruned, _, deadAt := highestNumbers(h)
 	if grants := mostGrants(h); c.NoAttempts && grants >= fewestAttempts {
 		deadAt = grants
 	}
 	// The answers of such a store have no times that could show its unit.
-	hasOddLease := slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Lease%time.Second != 0 })
+	hasOddLease := slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Lease%time.Second != 0 })
 	hidesUnit := c.ClockError > 0 || (c.NoTimes && hasOddLease)
 	mayKeepSeconds := c.Clock == model.CallerClock && hidesUnit && c.Precision < time.Second
 	return []contractFact{{
@@ -210,7 +211,7 @@ func factsOfLimits(h *model.History) []contractFact {
 }
 
 // mostGrants returns how often the history grants one message at most.
-func mostGrants(h *model.History) (most int) {
+func mostGrants(h *history.History) (most int) {
 	grants := map[model.Key]int{}
 	for _, o := range h.Operations {
 		if o.Granted() {
@@ -222,7 +223,7 @@ func mostGrants(h *model.History) (most int) {
 }
 
 // hasShortLease reports whether a claim's lease is so short that an error of one second matters.
-func hasShortLease(o model.Operation) bool { return o.Granted() && o.Lease <= time.Second }
+func hasShortLease(o history.Operation) bool { return o.Granted() && o.Lease <= time.Second }
 
 func hasShortFixedLease(c model.Contract) bool {
 	return c.MinLease > c.Precision && c.MinLease < 5*time.Second
@@ -246,7 +247,7 @@ func lineToState(field string, set func(*model.Contract)) string {
 }
 
 // highestNumbers returns the highest count of a Prune, the highest attempt, and the highest attempt of a DEAD record.
-func highestNumbers(h *model.History) (pruned, attempts, deadAt int) {
+func highestNumbers(h *history.History) (pruned, attempts, deadAt int) {
 	for i := range h.Operations {
 		a := &h.Operations[i].Answer
 		pruned = max(pruned, a.Count)
@@ -259,11 +260,11 @@ func highestNumbers(h *model.History) (pruned, attempts, deadAt int) {
 }
 
 // factsOfTime returns the fact that the ends of leases suggest, if there is one.
-func factsOfTime(h *model.History) []possibleFact {
+func factsOfTime(h *history.History) []possibleFact {
 	if start := startByOtherClock(h); start != model.NoInstant {
 		return []possibleFact{{
 			hint:   "The store seems to use the machine's clock: let it use the now that it is given, or set Contract.Clock to model.ServerClock.",
-			set:    func(h *model.History) { putOnServerClock(h, start) },
+			set:    func(h *history.History) { putOnServerClock(h, start) },
 			ofTime: true,
 		}}
 	}
@@ -279,7 +280,7 @@ func factsOfTime(h *model.History) []possibleFact {
 	}
 	return []possibleFact{{
 		hint: fmt.Sprintf("The store seems to keep only multiples of %v: if so, set Contract.Precision to it.", unit),
-		set: func(h *model.History) {
+		set: func(h *history.History) {
 			h.Contract.Precision = unit
 			h.Contract.MinLease = max(unit, h.Contract.MinLease)
 		},
@@ -291,7 +292,7 @@ func factsOfTime(h *model.History) []possibleFact {
 const otherClockDistance = 90 * 24 * time.Hour
 
 // startByOtherClock returns when a lease began according to the store, if that is far from the caller's time.
-func startByOtherClock(h *model.History) model.Instant {
+func startByOtherClock(h *history.History) model.Instant {
 	if h.Contract.Clock != model.CallerClock {
 		return model.NoInstant
 	}
@@ -307,7 +308,7 @@ func startByOtherClock(h *model.History) model.Instant {
 
 // putOnServerClock lets the server's clock decide. The history has not recorded that clock, so each call gets a wide span
 // around the one instant that is known.
-func putOnServerClock(h *model.History, around model.Instant) {
+func putOnServerClock(h *history.History, around model.Instant) {
 	h.Contract.Clock = model.ServerClock
 	h.Operations = slices.Clone(h.Operations)
 	for i := range h.Operations {

@@ -6,13 +6,14 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // MissingFacts names the fields of the contract that the answers about the reason's message need. It is empty unless the
 // whole history passes with the facts that it lacks. A correct store that differs from the strictest contract fails until
 // its author sets them. [ContractHint] names the facts about time.
-func (j *Judge) MissingFacts(h *model.History, r *report.Reason) string {
+func (j *Judge) MissingFacts(h *history.History, r *report.Reason) string {
 	if r.WrongOperation == 0 {
 		return ""
 	}
@@ -28,11 +29,11 @@ func (j *Judge) MissingFacts(h *model.History, r *report.Reason) string {
 
 // factsToPass returns the fewest facts with which a history passes, or nil if there are none. Every hint that names a fact
 // comes from here. A fact can also forbid answers, so each set is judged by itself.
-func (j *Judge) factsToPass(h *model.History) []possibleFact {
+func (j *Judge) factsToPass(h *history.History) []possibleFact {
 	return j.fewestToPass(h, likelyFacts(h))
 }
 
-func (j *Judge) fewestToPass(h *model.History, likely []possibleFact) []possibleFact {
+func (j *Judge) fewestToPass(h *history.History, likely []possibleFact) []possibleFact {
 	sets := [][]possibleFact{nil}
 	for _, f := range likely {
 		for _, set := range sets {
@@ -51,7 +52,7 @@ func (j *Judge) fewestToPass(h *model.History, likely []possibleFact) []possible
 	return nil
 }
 
-func withFacts(h *model.History, facts []possibleFact) *model.History {
+func withFacts(h *history.History, facts []possibleFact) *history.History {
 	with := *h
 	for _, f := range facts {
 		f.set(&with)
@@ -60,8 +61,8 @@ func withFacts(h *model.History, facts []possibleFact) *model.History {
 }
 
 // passes is [Judge.Judge] without the search for a reason.
-func (j *Judge) passes(h *model.History) bool {
-	rules, events := model.NewRules(h.Contract), h.Events()
+func (j *Judge) passes(h *history.History) bool {
+	rules, events := spec.NewRules(h.Contract), spec.EventsOf(h)
 	j.sequential.faults = h.Faults
 	j.group(events)
 	found, limit := j.explain(rules, &Judgement{})
@@ -69,7 +70,7 @@ func (j *Judge) passes(h *model.History) bool {
 }
 
 // violates reports whether the answers about the message of a reason are wrong.
-func (j *Judge) violates(h *model.History, r *report.Reason) bool {
+func (j *Judge) violates(h *history.History, r *report.Reason) bool {
 	j.budget = newTimeBudget(j.Timeout)
 	if j.passes(h) {
 		return false

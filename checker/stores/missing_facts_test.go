@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestMissingFactIsNamed(t *testing.T) {
@@ -53,7 +53,7 @@ capabilities
 			`ok claimed state="PROCESSING" attempts=2 lease-until=1m10s updated-at=40s token="2"` + "\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, err := model.Parse(header + c.operations + "end " + string('0'+rune(strings.Count(c.operations, "\n"))) + "\n")
+			h, err := history.Parse(header + c.operations + "end " + string('0'+rune(strings.Count(c.operations, "\n"))) + "\n")
 			if err != nil {
 				t.Fatal(err)
 			}

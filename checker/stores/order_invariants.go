@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // invariantsToTry lists the invariants in the order in which they are tried as the reason of a violation, the narrower
@@ -39,7 +41,7 @@ func IsWider(a, b model.InvariantID) bool {
 // candidates returns the invariants to try for this violation, in order. Two claims granted at once are a likelier
 // cause than a short lease or an overlapping prune that removed the first claim, so ExclusiveClaim then comes before
 // their invariants.
-func (j *Judge) candidates(rules *model.Rules, found *violation) []model.InvariantID {
+func (j *Judge) candidates(rules *spec.Rules, found *violation) []model.InvariantID {
 	order := invariantsToTry()
 	if !j.maybeLostInCrash(found) {
 		order = order[1:] // without SurvivesRestart
@@ -76,17 +78,17 @@ func movedBefore(order []model.InvariantID, moved, next model.InvariantID) []mod
 
 // mayBeOwnOldRecord reports whether a claim was refused without a time, for a message that the store has granted before. A record
 // that has outlived the window is then a likelier cause than another key.
-func (j *Judge) mayBeOwnOldRecord(e *model.Event) bool {
+func (j *Judge) mayBeOwnOldRecord(e *spec.Event) bool {
 	isRefusedClaim := e.Kind.Claims() && e.Known() && !e.Granted()
 	if !isRefusedClaim || e.Answer.UpdatedAt != model.NoInstant {
 		return false
 	}
-	return slices.ContainsFunc(j.events[:e.ID-1], func(o model.Event) bool { return o.Key == e.Key && o.Granted() })
+	return slices.ContainsFunc(j.events[:e.ID-1], func(o spec.Event) bool { return o.Key == e.Key && o.Granted() })
 }
 
 // followsUncountedPrune reports whether a live claim was granted again right after a Prune whose count cannot show that it removed
 // too much. That Prune is a likelier cause than a short lease.
-func (j *Judge) followsUncountedPrune(rules *model.Rules, found *violation) bool {
+func (j *Judge) followsUncountedPrune(rules *spec.Rules, found *violation) bool {
 	e := found.event
 	uncounted := rules.NoCount || (rules.PurgesFailed && rules.Clock == model.ServerClock)
 	if !uncounted || !found.mayHaveBeen(model.Processing) {
@@ -102,14 +104,14 @@ func (j *Judge) followsUncountedPrune(rules *model.Rules, found *violation) bool
 
 // reportsBareDone reports whether an answer says DONE without the time that the store's records have. It would fit any DONE
 // record, so it is no evidence of another key.
-func (j *Judge) reportsBareDone(e *model.Event) bool {
+func (j *Judge) reportsBareDone(e *spec.Event) bool {
 	return e.Answer.State == model.Done && e.Answer.UpdatedAt == model.NoInstant &&
-		slices.ContainsFunc(j.events, func(o model.Event) bool { return o.Answer.UpdatedAt != model.NoInstant })
+		slices.ContainsFunc(j.events, func(o spec.Event) bool { return o.Answer.UpdatedAt != model.NoInstant })
 }
 
 // tookErrorForAnswer reports whether the store seems to have taken an error for "already done": a fault broke the call, and no
 // other answer shows such a record.
-func (j *Judge) tookErrorForAnswer(rules *model.Rules, found *violation) bool {
+func (j *Judge) tookErrorForAnswer(rules *spec.Rules, found *violation) bool {
 	e := found.event
 	at := slices.IndexFunc(j.groups, func(g keyGroup) bool { return g.key == found.key })
 	if at < 0 || e.Fault == 0 {
@@ -125,7 +127,7 @@ func (j *Judge) tookErrorForAnswer(rules *model.Rules, found *violation) bool {
 func (j *Judge) orderForWrongFields(order []model.InvariantID, found *violation) []model.InvariantID {
 	e := found.event
 	isWrong := func(name string) bool {
-		return slices.ContainsFunc(found.wrong, func(f model.WrongField) bool { return f.Name == name })
+		return slices.ContainsFunc(found.wrong, func(f spec.WrongField) bool { return f.Name == name })
 	}
 	noClaim := e.Kind.Fenced() && e.Presented == 0 && found.before.AllAbsent()
 	unknownToken := isWrong("token") && !j.wasToken(e)
@@ -153,15 +155,15 @@ func recordLast(order []model.InvariantID) []model.InvariantID {
 }
 
 // wasToken reports whether the token in an answer belongs to an earlier claim of the same message.
-func (j *Judge) wasToken(e *model.Event) bool {
-	return slices.ContainsFunc(j.events[:e.ID-1], func(o model.Event) bool {
+func (j *Judge) wasToken(e *spec.Event) bool {
+	return slices.ContainsFunc(j.events[:e.ID-1], func(o spec.Event) bool {
 		return o.Key == e.Key && o.Granted() && o.Answer.Token == e.Answer.Token
 	})
 }
 
 // calledBefore reports whether another call of the message can have come first.
-func (j *Judge) calledBefore(e *model.Event) bool {
-	return slices.ContainsFunc(j.events, func(o model.Event) bool { return o.ID != e.ID && o.Key == e.Key && o.Call < e.Return })
+func (j *Judge) calledBefore(e *spec.Event) bool {
+	return slices.ContainsFunc(j.events, func(o spec.Event) bool { return o.ID != e.ID && o.Key == e.Key && o.Call < e.Return })
 }
 
 func (f *violation) reportsDuplicate() bool {
@@ -183,7 +185,7 @@ func (f *violation) duplicateOfUnfinished() bool {
 //   - The operation was answered "in flight", and the message's effect is in the ledger. A lost record would give another
 //     answer.
 func (j *Judge) maybeLostInCrash(found *violation) bool {
-	if found.event.Answer.Refusal == model.Failed && found.event.Fault == 0 {
+	if found.event.Answer.Refusal == history.Failed && found.event.Fault == 0 {
 		return false // an error says nothing about the record
 	}
 	if found.event.Unreachable != 0 {
@@ -210,13 +212,13 @@ func (j *Judge) maybeLostInCrash(found *violation) bool {
 	return crashedAt > 0
 }
 
-func isAnsweredByServer(e *model.Event) bool {
+func isAnsweredByServer(e *spec.Event) bool {
 	return e.Kind != model.External && e.Known() && e.Unreachable == 0
 }
 
 // hasOverlappingClaim reports whether the store granted another claim of the same message while it granted this one.
-func (j *Judge) hasOverlappingClaim(e *model.Event) bool {
-	return e.Granted() && slices.ContainsFunc(j.events, func(o model.Event) bool {
+func (j *Judge) hasOverlappingClaim(e *spec.Event) bool {
+	return e.Granted() && slices.ContainsFunc(j.events, func(o spec.Event) bool {
 		isRival := o.ID != e.ID && o.Key == e.Key
 		usesClaim := o.Granted() || (completes(o.Kind) && o.Answer.Outcome == model.OK)
 		return isRival && usesClaim && overlap(&o, e)

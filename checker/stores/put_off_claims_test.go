@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // A caller that is sent away loses nothing. But a store needs a reason for it, or the message never ends.
 func TestClaimMayBePutOffOnlyForAReason(t *testing.T) {
 	// The lease of #1 ends at 250 ms, and its DONE record at 1 s.
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -52,7 +52,7 @@ end 5
 		"refused beside an undone claim":   {"m-1", beside + " closed=9", "4s", failed + " fault=1", "4s", refused, claimed, checker.Pass},
 		"refused beside a refusal":         {"m-1", beside, "4s", refused, "4s", refused, claimed, checker.Violated},
 	} {
-		h, err := model.Parse(fmt.Sprintf(history, c.key, c.rivalEnds, c.from, c.rival, c.to, c.answer, c.last))
+		h, err := history.Parse(fmt.Sprintf(printed, c.key, c.rivalEnds, c.from, c.rival, c.to, c.answer, c.last))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ end 5
 
 // A store may change its token with each Extend. If that reply is lost, the owner is refused, and the message comes again.
 func TestOwnerMayLoseTokenWithReplyOfExtend(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -78,7 +78,7 @@ op 3 w1/1 complete-claim "orders" "m-1" claim=#1 now=2s call=5 return=6 -> unkno
 end 3
 `
 	for answer, want := range map[string]checker.Verdict{`closed=4 -> unknown refusal=failed error="EOF" fault=1`: checker.Pass, "-> ok": checker.Violated} {
-		h, err := model.Parse(fmt.Sprintf(history, answer))
+		h, err := history.Parse(fmt.Sprintf(printed, answer))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ end 3
 
 // A store with a lock and a second look takes the lock, finds the result of a late owner, and unlocks. Meanwhile it refuses others.
 func TestRivalMayHoldLockUntilItFindsDone(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -112,7 +112,7 @@ end 4
 		"DONE comes after the rival":   {6, "m-1", "511ms", checker.Violated},
 		"another message is completed": {9, "m-2", "503ms", checker.Violated},
 	} {
-		h, err := model.Parse(fmt.Sprintf(history, c.rivalReturns, c.completed, c.completesAt))
+		h, err := history.Parse(fmt.Sprintf(printed, c.rivalReturns, c.completed, c.completesAt))
 		if err != nil {
 			t.Fatal(err)
 		}

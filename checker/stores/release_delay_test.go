@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestDelayOfSlowReleaseMayStartLate(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -22,7 +22,7 @@ op 3 w2/2 begin "orders" "m-1" now=300ms lease=1h0m0s call=5 return=6 called-at=
 end 3
 `
 	for returned, want := range map[string]checker.Verdict{"200ms": checker.Pass, "3ms": checker.Violated} {
-		h, err := model.Parse(fmt.Sprintf(history, returned))
+		h, err := history.Parse(fmt.Sprintf(printed, returned))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,11 +5,12 @@ import (
 
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // hungCall returns the first call that did not return in time. It is checked last: safety violations come before
 // liveness violations.
-func hungCall(rules *model.Rules, events []model.Event) *model.Event {
+func hungCall(rules *spec.Rules, events []spec.Event) *spec.Event {
 	for i := range events {
 		if events[i].Hung && !rules.Excuses(model.EveryCallReturns) {
 			return &events[i]
@@ -18,7 +19,7 @@ func hungCall(rules *model.Rules, events []model.Event) *model.Event {
 	return nil
 }
 
-func hungCallReason(e *model.Event, events []model.Event) *report.Reason {
+func hungCallReason(e *spec.Event, events []spec.Event) *report.Reason {
 	found := &violation{key: e.Key, event: e, moment: answeredAt(e)}
 	r := newReason(model.EveryCallReturns, found)
 	r.Sentence = fmt.Sprintf("The call %s did not return in time.", call(e))

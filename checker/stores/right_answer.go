@@ -1,12 +1,13 @@
 package stores
 
 import (
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 )
 
 // rightAnswer returns an answer that the store could have given in place of the wrong one. It is empty if the answer was right
 // in itself, and only its effect was wrong.
-func rightAnswer(h *model.History, rules *model.Rules, found *violation) string {
+func rightAnswer(h *history.History, rules *spec.Rules, found *violation) string {
 	given := *found.event.Operation
 	given.Unseen, given.Applied, given.Hung, given.Fault, given.Unreachable = false, false, false, 0, 0
 	right := ""

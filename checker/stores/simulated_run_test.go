@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // epoch is the start of all histories in these tests.
@@ -18,7 +19,7 @@ var epoch = model.InstantOf(time.Date(2024, 3, 1, 12, 0, 0, 0, time.UTC))
 type simulation struct {
 	rnd    *rand.Rand
 	store  *simulatedStore
-	h      *model.History
+	h      *history.History
 	keys   []model.Key
 	kinds  []model.Kind
 	lanes  []lane
@@ -56,7 +57,7 @@ type running struct {
 	applied bool
 	held    string      // the token that the handle held at the call
 	visits  []model.Key // the records that a Prune still has to visit
-	answer  model.Answer
+	answer  history.Answer
 }
 
 var storeKinds = []model.Kind{
@@ -67,14 +68,14 @@ var storeKinds = []model.Kind{
 
 var inboxKinds = []model.Kind{model.ApplyOnce, model.ApplyOnce, model.ApplyOnce, model.Prune, model.Lookup}
 
-func (s *simulation) op(r *running) *model.Operation { return &s.h.Operations[r.id-1] }
+func (s *simulation) op(r *running) *history.Operation { return &s.h.Operations[r.id-1] }
 
 func (s *simulation) tick() int64 { s.moment++; return s.moment }
 
 func (s *simulation) chance(n int) bool { return s.rnd.IntN(n) == 0 }
 
 // run makes n calls and finishes all of them except the lost ones.
-func (s *simulation) run(n int) *model.History {
+func (s *simulation) run(n int) *history.History {
 	early := s.rnd.IntN(4 * n)
 	for len(s.h.Operations) < n {
 		s.step(true)
@@ -100,7 +101,7 @@ func (s *simulation) readLedger() {
 	s.h.LedgerRead = s.tick()
 	for _, id := range slices.Sorted(maps.Keys(s.store.effects)) {
 		for range s.store.effects[id] {
-			e := model.EffectRow{Key: s.store.effectsOf[id]}
+			e := history.EffectRow{Key: s.store.effectsOf[id]}
 			e.Effect.ID, e.Effect.Amount = id, 3
 			s.h.Effects = append(s.h.Effects, e)
 		}
@@ -159,9 +160,9 @@ func (s *simulation) advance(l *lane) {
 			s.store.held[heldBy{o.Handle, o.Key}] = o.Answer.Token
 		}
 	case notSent:
-		o.Answer = model.Answer{Outcome: model.NotApplied, Refusal: model.Failed, Error: "dial"}
+		o.Answer = history.Answer{Outcome: model.NotApplied, Refusal: history.Failed, Error: "dial"}
 	default:
-		o.Answer = model.Answer{Refusal: model.Failed, Error: "reset"}
+		o.Answer = history.Answer{Refusal: history.Failed, Error: "reset"}
 		if r.applied && s.chance(2) {
 			o.Applied, o.Closed = true, o.Return // a proxy saw the whole reply
 		} else {
@@ -187,7 +188,7 @@ func (s *simulation) finishLost(i int) {
 
 func (s *simulation) call(l *lane) {
 	s.clock += time.Duration(s.rnd.IntN(4)) * time.Second
-	o := model.Operation{ID: len(s.h.Operations) + 1, Worker: l.worker, Handle: l.handle, Call: s.tick()}
+	o := history.Operation{ID: len(s.h.Operations) + 1, Worker: l.worker, Handle: l.handle, Call: s.tick()}
 	o.Kind = s.kinds[s.rnd.IntN(len(s.kinds))]
 	if s.pruneEvery > 0 && o.ID%s.pruneEvery == 0 {
 		o.Kind = model.Prune
@@ -209,7 +210,7 @@ func (s *simulation) fate() fate {
 	return fate(1 + s.rnd.IntN(5))
 }
 
-func (s *simulation) invoke(o *model.Operation, r *running) {
+func (s *simulation) invoke(o *history.Operation, r *running) {
 	server := s.store.contract.Clock == model.ServerClock
 	if server {
 		o.CalledAt = epoch.Add(s.clock)
@@ -283,7 +284,7 @@ func (s *simulation) apply(r *running) {
 }
 
 // visit lets a Prune handle its next record.
-func (s *simulation) visit(r *running, o *model.Operation) {
+func (s *simulation) visit(r *running, o *history.Operation) {
 	if len(r.visits) == 0 {
 		r.applied, r.answer.Outcome = true, model.OK
 		return
@@ -295,12 +296,12 @@ func (s *simulation) visit(r *running, o *model.Operation) {
 }
 
 // simulate returns the history of a random correct store with random workers.
-func simulate(seed uint64, calls int, sequential bool) *model.History {
+func simulate(seed uint64, calls int, sequential bool) *history.History {
 	rnd := rand.New(rand.NewPCG(seed, 7))
 	s := &simulation{rnd: rnd, store: randomStore(rnd), kinds: storeKinds, sequential: sequential}
 	s.lossy = []int{0, 6, 12, 30}[rnd.IntN(4)]
-	s.h = &model.History{Store: "simulated", Scenario: "simulated", Seed: seed, Epoch: epoch, Contract: s.store.contract,
-		Faults: []model.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
+	s.h = &history.History{Store: "simulated", Scenario: "simulated", Seed: seed, Epoch: epoch, Contract: s.store.contract,
+		Faults: []history.Fault{{ID: 1, Name: "reply-lost", From: 1}}}
 	if rnd.IntN(8) == 0 {
 		s.kinds, s.h.Contract.NoAttempts, s.store.contract.NoAttempts = inboxKinds, true, true
 	}

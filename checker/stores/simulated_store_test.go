@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // simulatedStore is a correct store in memory. It does not use the rules of package model, so a bug there shows up as a
@@ -55,7 +56,7 @@ func (s *simulatedStore) at(key model.Key, now time.Time) *simulatedRecord {
 	return r
 }
 
-func (s *simulatedStore) begin(o *model.Operation, now time.Time) (model.Record, bool, error) {
+func (s *simulatedStore) begin(o *history.Operation, now time.Time) (model.Record, bool, error) {
 	r := s.at(o.Key, now)
 	switch {
 	case r == nil:
@@ -101,7 +102,7 @@ func (s *simulatedStore) told(r *simulatedRecord) model.Record {
 	return told
 }
 
-func (s *simulatedStore) finish(o *model.Operation, r *simulatedRecord, now time.Time) {
+func (s *simulatedStore) finish(o *history.Operation, r *simulatedRecord, now time.Time) {
 	r.State, r.LeaseUntil, r.UpdatedAt, r.doneBy, r.released = model.Done, time.Time{}, now, r.Token, false
 	if o.Kind == model.CompleteResult {
 		r.Result = []byte(o.Result)
@@ -116,7 +117,7 @@ func (s *simulatedStore) absent() error {
 	return model.ErrNotFound
 }
 
-func (s *simulatedStore) complete(o *model.Operation, held string, now time.Time) error {
+func (s *simulatedStore) complete(o *history.Operation, held string, now time.Time) error {
 	r := s.at(o.Key, now)
 	switch {
 	case r == nil && s.contract.AcceptsMissing:
@@ -153,7 +154,7 @@ func (s *simulatedStore) mayUse(r *simulatedRecord, claim model.Record, now time
 	return nil
 }
 
-func (s *simulatedStore) completeClaim(o *model.Operation, claim model.Record, now time.Time) error {
+func (s *simulatedStore) completeClaim(o *history.Operation, claim model.Record, now time.Time) error {
 	r := s.at(o.Key, now)
 	if r != nil && r.State == model.Done && r.doneBy == claim.Token && !s.contract.RefusesRepeat {
 		return nil
@@ -168,7 +169,7 @@ func (s *simulatedStore) completeClaim(o *model.Operation, claim model.Record, n
 	return nil
 }
 
-func (s *simulatedStore) keepClaim(o *model.Operation, claim model.Record, now time.Time) (model.Record, error) {
+func (s *simulatedStore) keepClaim(o *history.Operation, claim model.Record, now time.Time) (model.Record, error) {
 	r := s.at(o.Key, now)
 	switch {
 	case r != nil && o.Kind == model.Bury && r.State == model.Dead && claim.Token == r.Token:
@@ -202,7 +203,7 @@ func (s *simulatedStore) keepClaim(o *model.Operation, claim model.Record, now t
 	return model.Record{}, nil
 }
 
-func (s *simulatedStore) replay(o *model.Operation, now time.Time) error {
+func (s *simulatedStore) replay(o *history.Operation, now time.Time) error {
 	r := s.at(o.Key, now)
 	if r == nil || r.State != model.Dead {
 		return errUsed
@@ -215,7 +216,7 @@ func (s *simulatedStore) replay(o *model.Operation, now time.Time) error {
 	return nil
 }
 
-func (s *simulatedStore) applyOnce(o *model.Operation, now time.Time) bool {
+func (s *simulatedStore) applyOnce(o *history.Operation, now time.Time) bool {
 	if s.at(o.Key, now) != nil {
 		return false
 	}
@@ -235,10 +236,10 @@ func (s *simulatedStore) pruneKey(key model.Key, before time.Time) int {
 }
 
 // call runs one operation other than a Prune and returns the answer.
-func (s *simulatedStore) call(o *model.Operation, claim model.Record, held string, now time.Time) model.Answer {
+func (s *simulatedStore) call(o *history.Operation, claim model.Record, held string, now time.Time) history.Answer {
 	var (
 		r   model.Record
-		a   model.Answer
+		a   history.Answer
 		err error
 	)
 	switch o.Kind {
@@ -280,15 +281,15 @@ func (s *simulatedStore) reported(r model.Record) model.Record {
 	return r
 }
 
-func refusal(err error) model.Answer {
-	a := model.Answer{Outcome: cmp.Or(model.OutcomeOf(err), model.NotApplied), Error: err.Error()}
+func refusal(err error) history.Answer {
+	a := history.Answer{Outcome: cmp.Or(model.OutcomeOf(err), model.NotApplied), Error: err.Error()}
 	switch {
 	case errors.Is(err, model.ErrFenced):
-		a.Refusal = model.Fenced
+		a.Refusal = history.Fenced
 	case errors.Is(err, model.ErrNotFound):
-		a.Refusal = model.NotFound
+		a.Refusal = history.NotFound
 	default:
-		a.Refusal = model.Failed
+		a.Refusal = history.Failed
 	}
 	return a
 }

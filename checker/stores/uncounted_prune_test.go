@@ -6,10 +6,11 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestUncountedPruneIsBlamedForLostClaim(t *testing.T) {
-	const history = `effectonce history 1
+	const printed = `effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -25,7 +26,7 @@ end 3
 		`prune before=-1h0m0s call=3 return=4 -> ok count=0`:                      model.PruneOnlyOldDone,
 		`begin "orders" "m-1" now=1s lease=30s call=3 return=4 -> ok not-claimed`: model.NoEarlySteal,
 	} {
-		h, err := model.Parse(fmt.Sprintf(history, between))
+		h, err := history.Parse(fmt.Sprintf(printed, between))
 		if err != nil {
 			t.Fatal(err)
 		}

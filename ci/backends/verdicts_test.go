@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // command is the path of the built gate. The tests run it as a process to see its exit code.
@@ -94,7 +95,7 @@ op 2 w1/1 complete-claim "orders" "m-1" claim=#1 now=5s call=3 return=4 -> ok
 op 3 w2/2 begin "orders" "m-1" now=40s lease=30s call=5 return=6 -> ok claimed state="PROCESSING" attempts=2 lease-until=1m10s updated-at=40s token="300"
 end 3
 `
-	h, err := model.Parse(text)
+	h, err := history.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}

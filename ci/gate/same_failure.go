@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // sameFailure reports whether two runs of one test have gone wrong in the same way. Their sentences may differ, because each seed
@@ -89,12 +89,12 @@ func uncountedFaults(r *checker.Report) (n int) {
 	if r.Verdict != checker.Violated || r.Counts.Faults > 0 {
 		return 0
 	}
-	l, err := model.ParseDeliveryLog(r.History)
+	l, err := deliverylog.Parse(r.History)
 	if err != nil {
 		return 0 // it is the history of a store
 	}
 	for _, e := range l.Events {
-		if e.What.IsFault() && e.Detail != model.EndOfTest {
+		if e.What.IsFault() && e.Detail != deliverylog.EndOfTest {
 			n++
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	reportpage "github.com/effectonce/effectonce/checker/page"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestHistoriesAsPeopleSaveThem(t *testing.T) {
@@ -27,7 +28,7 @@ func TestHistoriesAsPeopleSaveThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if h, err := model.Parse(string(text)); err != nil || h.Print() != want {
+		if h, err := history.Parse(string(text)); err != nil || h.Print() != want {
 			t.Errorf("%s: got %+v, %v", name, h, err)
 		}
 	}
@@ -113,7 +114,7 @@ func deliverySteps(t testing.TB) (steps []string) {
 		}
 		for _, found := range regexp.MustCompile(`DeliveryStep = "(.+?)"`).FindAllStringSubmatch(string(text), -1) {
 			step := found[1]
-			if model.DeliveryStep(step).HasOffset() {
+			if deliverylog.Step(step).HasOffset() {
 				step += " 0/0"
 			}
 			steps = append(steps, step)

@@ -18,7 +18,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -77,7 +77,7 @@ func judge(path string, to io.Writer) (checker.Verdict, error) {
 
 // place puts the file and the line in front of an error.
 func place(path string, err error) string {
-	var line *model.LineError
+	var line *textfile.LineError
 	if errors.As(err, &line) {
 		return fmt.Sprintf("%s:%d: %v", path, line.Line, line.Err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // judgeText runs the command on a file with this text.
@@ -63,7 +64,7 @@ func TestExampleOfPageIsJudged(t *testing.T) {
 
 func TestPageShowsEachKind(t *testing.T) {
 	_, blocks := page(t)
-	h := model.History{Epoch: model.InstantOf(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))}
+	h := history.History{Epoch: model.InstantOf(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))}
 	shown := map[model.Kind]bool{}
 	for line := range strings.Lines(blocks[1]) {
 		o, err := h.ParseOperation("op 1 w1/1 " + strings.TrimSuffix(line, "\n"))

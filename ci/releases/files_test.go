@@ -15,6 +15,8 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
@@ -166,7 +168,7 @@ func verdictLine(r checker.Report) string {
 func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 	for _, entry := range storedEntries(t, "logs.txt", "d8dfd00", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98", "baccaebc") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
-		log, err := model.ParseDeliveryLog(text)
+		log, err := deliverylog.Parse(text)
 		must(t, err)
 		if now := verdictLine(checker.JudgeDeliveries(log)); now != then || log.Print() != text {
 			t.Errorf("%s\nbecame\n%s\n%s", entry, now, log.Print())
@@ -178,7 +180,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
 	for _, entry := range storedEntries(t, "histories.txt", "b2cd4b3", "fdc246f7", "57d6024a", "357ec4e1", "af1a86c7", "d9c26a98", "baccaebc") {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
-		history, err := model.Parse(text)
+		history, err := history.Parse(text)
 		must(t, err)
 		if now := verdictLine(checker.Check(history)); now != then || history.Print() != text {
 			t.Errorf("%s\nbecame\n%s\n%s", entry, now, history.Print())

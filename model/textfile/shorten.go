@@ -13,6 +13,16 @@ const (
 	keptOfError    = 2 << 10
 )
 
+// LineError says which line of a text is wrong.
+type LineError struct {
+	Line int // from 1
+	Err  error
+}
+
+func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
+
+func (e *LineError) Unwrap() error { return e.Err }
+
 // Shorten returns an error with the same chain, whose text lacks the middle of each very long line. It is for errors
 // that quote their input.
 func Shorten(err error) error {

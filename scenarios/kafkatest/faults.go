@@ -6,7 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/kafka"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func faults() []adapters.BrokerFault {
@@ -25,8 +25,8 @@ func faults() []adapters.BrokerFault {
 	}
 }
 
-func words() model.BrokerWords {
-	return model.BrokerWords{
+func words() deliverylog.BrokerWords {
+	return deliverylog.BrokerWords{
 		TooEarly: "Commit only what the handler has finished. " +
 			"These come too early: auto-commit, ReadMessage of kafka-go with a GroupID, and a commit of the newest message that was read.",
 		TooHigh: "Commit the offset of the next message, and no higher one. " +

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func faults() []adapters.BrokerFault {
@@ -17,8 +17,8 @@ func faults() []adapters.BrokerFault {
 	}
 }
 
-func words() model.BrokerWords {
-	return model.BrokerWords{
+func words() deliverylog.BrokerWords {
+	return deliverylog.BrokerWords{
 		Topic:       "stream",
 		SessionOver: "AckWait runs out",
 		AfterFailure: "Ack and Term both end a message for good. After an error, call Nak, and the message comes again. " +

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func faults() []adapters.BrokerFault {
@@ -23,8 +23,8 @@ func faults() []adapters.BrokerFault {
 	}
 }
 
-func words() model.BrokerWords {
-	return model.BrokerWords{
+func words() deliverylog.BrokerWords {
+	return deliverylog.BrokerWords{
 		Topic:       "queue",
 		SessionOver: "the server closes its channel",
 		AfterFailure: "Ack ends a message for good, and so do Nack and Reject without requeue, unless a dead-letter exchange routes it to a queue. " +

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file has what the rules share. A rule gives a remedy only if the log rules out every cause that the remedy
@@ -69,23 +69,23 @@ func traceOf(traces []trace, d *messagelog.Delivery) trace {
 func (t trace) changedData() bool { return t.Changes(0, messagelog.Never) != nil }
 
 func (t trace) madeEffect() bool {
-	return t.Has(model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+	return t.Has(deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten)
 }
 
 // failure returns the last fault that the delivery met as an error before it returned, unless a retry made up for it.
-func (t trace) failure() (model.DeliveryEvent, bool) {
+func (t trace) failure() (deliverylog.Event, bool) {
 	for _, e := range slices.Backward(t.Events) {
 		switch e.What {
-		case model.Retried:
+		case deliverylog.Retried:
 			return e, false
-		case model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply,
-			model.NetworkBroken, model.ContextEnded:
+		case deliverylog.EffectFails, deliverylog.EffectPanics, deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply,
+			deliverylog.NetworkBroken, deliverylog.ContextEnded:
 			if e.At <= t.Returned {
 				return e, true
 			}
 		}
 	}
-	return model.DeliveryEvent{}, false
+	return deliverylog.Event{}, false
 }
 
 // failedAt returns when the delivery failed or crashed, or never if it did neither.
@@ -93,14 +93,14 @@ func (t trace) failedAt() time.Duration {
 	if e, failed := t.failure(); failed {
 		return e.At
 	}
-	if e, crashed := t.Last(model.WorkerCrashed); crashed && e.At <= t.Returned && e.Detail != model.EndOfTest {
+	if e, crashed := t.Last(deliverylog.WorkerCrashed); crashed && e.At <= t.Returned && e.Detail != deliverylog.EndOfTest {
 		return e.At
 	}
 	return messagelog.Never
 }
 
 // isClean reports whether the kit has broken nothing in the delivery. A pause does not count.
-func (t trace) isClean() bool { return t.failedAt() == messagelog.Never && !t.Has(model.Retried) }
+func (t trace) isClean() bool { return t.failedAt() == messagelog.Never && !t.Has(deliverylog.Retried) }
 
 // triedAgain reports whether a request after this time repeats one from before it.
 func (t trace) triedAgain(after time.Duration) bool {
@@ -117,7 +117,7 @@ func (t trace) triedAgain(after time.Duration) bool {
 // strayWrite returns a write that another connection committed while the delivery's transaction did not commit.
 func (t trace) strayWrite() (messagelog.Step, bool) {
 	for _, e := range t.Steps {
-		isCommit := func(end messagelog.Step) bool { return end.Transaction == e.Outside && end.Writes == model.Kept }
+		isCommit := func(end messagelog.Step) bool { return end.Transaction == e.Outside && end.Writes == deliverylog.Kept }
 		if e.Outside > 0 && !slices.ContainsFunc(t.Steps, isCommit) {
 			return e, true
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/report"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Explainer implements [deliveries.Explainer].
@@ -65,13 +65,13 @@ func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 		a = OnUnusualKey(a, v.Log)
 	}
 	sentence = "When " + v.Log.Scene + ", " + sentence + "."
-	if v.Log.Has(model.OfMiddleware) && !v.Log.OfRelay() {
+	if v.Log.Has(deliverylog.OfMiddleware) && !v.Log.OfRelay() {
 		sentence = tell.InWordsOfHTTP(sentence)
 		a = OnMiddleware(a, v.Of, v.Invariant)
 	}
 	isBlamed := a.Line != ""
 	a = a.Complete(v.Log, v.Of, v.Invariant)
-	if v.Log.Has(model.TimesOut) {
+	if v.Log.Has(deliverylog.TimesOut) {
 		a.Remedy += " Treat a timeout like any other error."
 	}
 	return deliveries.Explanation{
@@ -84,12 +84,12 @@ func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 }
 
 // DrawStory has one column for each worker.
-func (Explainer) DrawStory(l *model.DeliveryLog, r *report.Reason) string {
+func (Explainer) DrawStory(l *deliverylog.Log, r *report.Reason) string {
 	return tell.DrawStory(l, &tell.Violation{Invariant: r.Invariant, MessageID: r.MessageID, Shows: r.Shows, Advice: r.Advice, Source: r.Source})
 }
 
 // UnclearPlace uses the broker's word for a topic.
-func (Explainer) UnclearPlace(l *model.DeliveryLog, topic string) string {
+func (Explainer) UnclearPlace(l *deliverylog.Log, topic string) string {
 	return fmt.Sprintf("your loop wrote to the %s %s, but no message of this test can be found in it; if it is for dead letters, call env.PutAside",
 		tell.TermsOf(l).Topic, topic)
 }

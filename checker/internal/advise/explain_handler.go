@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file words the violations of a handler.
@@ -92,7 +92,7 @@ func explainExhaustedPool() (string, Advice) {
 }
 
 func explainHang(v *deliveries.Violation) (string, Advice) {
-	if v.Log.Has(model.PoolExhausted) {
+	if v.Log.Has(deliverylog.PoolExhausted) {
 		return explainExhaustedPool()
 	}
 	return "the handler did not return, although its context had ended",
@@ -101,7 +101,7 @@ func explainHang(v *deliveries.Violation) (string, Advice) {
 }
 
 func explainRefusal(v *deliveries.Violation) (string, Advice) {
-	if v.Log.Has(model.PoolExhausted) {
+	if v.Log.Has(deliverylog.PoolExhausted) {
 		return explainExhaustedPool()
 	}
 	m := v.Of
@@ -124,12 +124,12 @@ func explainMissingAck(v *deliveries.Violation) (string, Advice) {
 }
 
 func explainWrongResult(v *deliveries.Violation) (string, Advice) {
-	result, _ := v.Delivery.Last(model.WrapperReturned)
-	if v.Of.Facts.Has(model.OfMiddleware) {
+	result, _ := v.Delivery.Last(deliverylog.WrapperReturned)
+	if v.Of.Facts.Has(deliverylog.OfMiddleware) {
 		return "the response to a duplicate was " + wording.Printable(result.Detail), Advice{Line: result.Source}
 	}
 	got := wording.Short(wording.Escaped(result.Detail))
-	if strings.HasPrefix(result.Detail, model.ResultOfDelivery) {
+	if strings.HasPrefix(result.Detail, deliverylog.ResultOfDelivery) {
 		got = "that of work which was rolled back"
 	}
 	return fmt.Sprintf("worker %d got no error, but its result was %s", v.Delivery.Worker, got),

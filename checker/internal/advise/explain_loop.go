@@ -8,13 +8,13 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file words the violations of a consume loop.
 
 func (j *Loop) explainStop(m *messagelog.Message) (string, Advice) {
-	back := slices.IndexFunc(j.Log.Events, func(e model.DeliveryEvent) bool { return e.What == model.CommittedBack })
+	back := slices.IndexFunc(j.Log.Events, func(e deliverylog.Event) bool { return e.What == deliverylog.CommittedBack })
 	if back >= 0 {
 		return j.Name(m) + " was handled again after an orderly stop",
 			Shows("A commit moved the group back to offset %d.", j.Log.Events[back].Offset).
@@ -25,7 +25,7 @@ func (j *Loop) explainStop(m *messagelog.Message) (string, Advice) {
 }
 
 func (j *Loop) explainDeadLetters(m *messagelog.Message) (string, Advice) {
-	again, _ := m.Last(model.EndsRepeated)
+	again, _ := m.Last(deliverylog.EndsRepeated)
 	return fmt.Sprintf("the loop wrote %s to the %s %q again and again, because it did not %s it", j.Name(m), j.Topic, again.Detail, j.Commit),
 		Remedy(fmt.Sprintf("Once a message is in a dead-letter %s, %s, and go on with the next message.", j.Topic, j.CommitOffset))
 }
@@ -48,7 +48,7 @@ func (j *Loop) explainNeedlessAside(m *messagelog.Message) (string, Advice) {
 
 func (j *Loop) explainLoss(m *messagelog.Message) (sentence string, found Advice) {
 	switch {
-	case m.Has(model.EndsRetried):
+	case m.Has(deliverylog.EndsRetried):
 		sentence, found = j.HowCopyEnded(m)
 	case j.Acks:
 		sentence, found = j.HowAcked(m)
@@ -56,7 +56,7 @@ func (j *Loop) explainLoss(m *messagelog.Message) (sentence string, found Advice
 		sentence, found = j.HowLost(m)
 	}
 	missing := missingPart(m)
-	hasFailed := j.IsBroken(model.LateRequest, model.StandsBefore) || j.Facts.Has(model.EffectFails)
+	hasFailed := j.IsBroken(deliverylog.LateRequest, deliverylog.StandsBefore) || j.Facts.Has(deliverylog.EffectFails)
 	if missing != "" && hasFailed {
 		sentence += "; " + missing
 	} else if missing != "" { // nothing failed, so the log does not show how far the work was
@@ -90,13 +90,13 @@ func missingPart(m *messagelog.Message) string {
 }
 
 func (j *Loop) explainDrop(m *messagelog.Message) (string, Advice) {
-	dropped, _ := m.Last(model.EndsDropped)
+	dropped, _ := m.Last(deliverylog.EndsDropped)
 	return fmt.Sprintf("the server gave up on %s after %s, and its effect never happened", j.Name(m), dropped.Detail), Remedy(j.GivenUp)
 }
 
 func (j *Loop) explainMissing(m *messagelog.Message) (string, Advice) {
 	outcome := "never happened"
-	if stalled, ok := m.Last(model.LoopStalled); ok {
+	if stalled, ok := m.Last(deliverylog.LoopStalled); ok {
 		outcome = "did not happen within " + stalled.Detail
 	}
 	return fmt.Sprintf("the effect of %s %s, and the loop never commits an offset", j.Name(m), outcome),
@@ -110,7 +110,7 @@ func (j *Loop) explainPanic(m *messagelog.Message) (string, Advice) {
 }
 
 func (j *Loop) explainStall(m *messagelog.Message) (string, Advice) {
-	stalled, _ := m.Last(model.LoopStalled)
+	stalled, _ := m.Last(deliverylog.LoopStalled)
 	sentence := fmt.Sprintf("%s was not handled for %s, although nothing was broken any more", j.Name(m), stalled.Detail)
 	var found Advice
 	if bad := slices.IndexFunc(j.Messages, (*messagelog.Message).IsWaitingPoison); bad >= 0 {
@@ -134,18 +134,18 @@ func (j *Loop) adviceForPoison() Advice {
 }
 
 func (j *Loop) explainNeverHandled(m *messagelog.Message) (string, Advice) {
-	waiting, _ := m.Last(model.EndsWaiting)
+	waiting, _ := m.Last(deliverylog.EndsWaiting)
 	sentence := fmt.Sprintf("%s %d was never handled, although nothing was broken any more and a new consumer had started",
 		j.Offset, waiting.Offset)
-	if failed, ok := m.Last(model.HandlerError); ok {
+	if failed, ok := m.Last(deliverylog.HandlerError); ok {
 		sentence += fmt.Sprintf("; its last error was %q", wording.Short(failed.Detail))
 	}
 	return sentence, Shows(RecoveryTimeCaveat)
 }
 
 func explainOrderOfEffects(v *deliveries.Violation) (string, Advice) {
-	later, _ := v.Of.First(model.Published)
-	earlier, _ := v.Earlier.First(model.Published)
+	later, _ := v.Of.First(deliverylog.Published)
+	earlier, _ := v.Earlier.First(deliverylog.Published)
 	sentence := fmt.Sprintf("the effect of %[1]s %[2]d happened before that of %[1]s %[3]d, and both have the key %[4]q",
 		tell.TermsOf(v.Log).Offset, later.Offset, earlier.Offset, later.Detail)
 	return sentence, Remedy("Let one worker handle all messages of a key, one after the other, and finish a failed message before the next one.")

@@ -5,7 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file words the violations of an outbox relay.
@@ -33,20 +33,20 @@ func explainOvertaking(v *deliveries.Violation) (string, Advice) {
 }
 
 func explainUnpublished(v *deliveries.Violation) (string, Advice) {
-	stalled, _ := v.Event.Last(model.LoopStalled)
+	stalled, _ := v.Event.Last(deliverylog.LoopStalled)
 	sentence := fmt.Sprintf("%s was committed, but not published within %s, nor after a restart of the relay", v.Event, wording.Escaped(stalled.Detail))
 	return sentence, NewRelay(v.Log, v.Events).OnMissing(v.Event).And(RecoveryTimeCaveat)
 }
 
 func explainStalledRelay(v *deliveries.Violation) (string, Advice) {
-	stalled, _ := v.Event.Last(model.LoopStalled)
+	stalled, _ := v.Event.Last(deliverylog.LoopStalled)
 	sentence := fmt.Sprintf("%s waited for %s although nothing was broken any more, and was published only after a restart of the relay",
 		v.Event, wording.Escaped(stalled.Detail))
 	return sentence, Shows(RecoveryTimeCaveat).So("Let the relay resume by itself, or return an error, so that its supervisor starts it again.")
 }
 
 func explainEndlessPublish(v *deliveries.Violation) (string, Advice) {
-	overdue, _ := v.Event.Last(model.PublishedOnAndOn)
+	overdue, _ := v.Event.Last(deliverylog.PublishedOnAndOn)
 	sentence := fmt.Sprintf("%s was still published again and again after %s, although the broker had it and nothing was broken",
 		v.Event, wording.Escaped(overdue.Detail))
 	j := NewRelay(v.Log, v.Events)

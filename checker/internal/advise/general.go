@@ -8,12 +8,13 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file has the advice for a finding that no special rule explains. It follows from the finding's cell alone.
 
 // Complete fills in the remedy and the line that the special rules have left empty.
-func (a Advice) Complete(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) Advice {
+func (a Advice) Complete(l *deliverylog.Log, m *messagelog.Message, violated model.InvariantID) Advice {
 	// If a rule knows the bug of a loop and names no line, the bug is in its settings or in its calls to the broker.
 	isOutsideRequests := l.OfLoop() && a.Remedy != ""
 	if a.Remedy == "" {
@@ -26,8 +27,8 @@ func (a Advice) Complete(l *model.DeliveryLog, m *messagelog.Message, violated m
 }
 
 // withMissingTopic is for a loop that may only lack a topic which production has.
-func (a Advice) withMissingTopic(l *model.DeliveryLog) Advice {
-	at := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == model.TopicMissing })
+func (a Advice) withMissingTopic(l *deliverylog.Log) Advice {
+	at := slices.IndexFunc(l.Events, func(e deliverylog.Event) bool { return e.What == deliverylog.TopicMissing })
 	if at < 0 {
 		return a
 	}
@@ -36,7 +37,7 @@ func (a Advice) withMissingTopic(l *model.DeliveryLog) Advice {
 	return a.And(fmt.Sprintf("The loop asked for the topic %q, which the test's broker does not have.", l.Events[at].Detail))
 }
 
-func generalRemedy(l *model.DeliveryLog, violated model.InvariantID) string {
+func generalRemedy(l *deliverylog.Log, violated model.InvariantID) string {
 	causes := messagelog.CausesIn(l)
 	switch {
 	case violated == model.KeyOrderKept:
@@ -57,13 +58,13 @@ func generalRemedy(l *model.DeliveryLog, violated model.InvariantID) string {
 	return "release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done." + useSafeClaim
 }
 
-func remedyOfRepeat(l *model.DeliveryLog, causes messagelog.Causes) string {
+func remedyOfRepeat(l *deliverylog.Log, causes messagelog.Causes) string {
 	switch {
-	case causes.Include(model.ExpiredLease) && l.Has(model.EffectApplied):
+	case causes.Include(model.ExpiredLease) && l.Has(deliverylog.EffectApplied):
 		return "let each write after the claim check that the claim is still yours. Save the result also if the key is free."
 	case causes.Include(model.ExpiredLease):
 		return "let each write after the claim check that the claim is still yours."
-	case causes.Include(model.Race) && !l.Has(model.Statement):
+	case causes.Include(model.Race) && !l.Has(deliverylog.Statement):
 		return "check and claim the message in one atomic step, such as under one mutex."
 	case causes.Include(model.Race):
 		return "check and claim the message in one atomic step, such as an INSERT under a unique index or SET NX."
@@ -90,9 +91,9 @@ func remedyOfLoss(causes messagelog.Causes) string {
 // decidingLine returns the line of the step on which the verdict rests. For a repeat, that is the check before the last effect.
 // Otherwise it is the message's last step, after which the code acknowledged or refused it. It is never the effect's own call, so
 // code in memory has no such line.
-func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.InvariantID) string {
+func decidingLine(l *deliverylog.Log, m *messagelog.Message, violated model.InvariantID) string {
 	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool {
-		canDecide := e.IsRequest() || e.What == model.StatusWritten
+		canDecide := e.IsRequest() || e.What == deliverylog.StatusWritten
 		return !canDecide || e.Source == "" || e.IsUnowned || e.ControlsTransaction()
 	})
 	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
@@ -105,8 +106,10 @@ func decidingLine(l *model.DeliveryLog, m *messagelog.Message, violated model.In
 }
 
 // OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.
-func OnUnusualKey(a Advice, l *model.DeliveryLog) Advice {
-	isPlain := func(e model.DeliveryEvent) bool { return e.What == model.UnusualKey && e.Detail == model.PlainKey }
+func OnUnusualKey(a Advice, l *deliverylog.Log) Advice {
+	isPlain := func(e deliverylog.Event) bool {
+		return e.What == deliverylog.UnusualKey && e.Detail == deliverylog.PlainKey
+	}
 	if slices.ContainsFunc(l.Events, isPlain) { // the other key names one of its records
 		return a.So("Give each kind of record a prefix of its own, such as lock:KEY and result:KEY, or refuse such a key before the work.")
 	}

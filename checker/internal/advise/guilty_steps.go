@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // The functions of this file find a step for [Advice.At]. Each returns the zero step if the log has none, or leaves a choice.
 
 func isStep(e messagelog.Step) bool { return e.What != "" }
 
-func is(what model.DeliveryStep) func(*messagelog.Step) bool {
+func is(what deliverylog.Step) func(*messagelog.Step) bool {
 	return func(e *messagelog.Step) bool { return e.What == what }
 }
 
@@ -32,8 +32,8 @@ func only(steps []messagelog.Step) messagelog.Step {
 }
 
 // callOf returns the call that made an effect outside the database.
-func callOf(l *model.DeliveryLog, effect messagelog.Effect) messagelog.Step {
-	return messagelog.Step{DeliveryEvent: l.Events[effect.Line]}
+func callOf(l *deliverylog.Log, effect messagelog.Effect) messagelog.Step {
+	return messagelog.Step{Event: l.Events[effect.Line]}
 }
 
 // work returns the requests of a delivery, without those that only begin or end a transaction.
@@ -57,7 +57,7 @@ func (t trace) firstToTouch(writes []messagelog.Step) messagelog.Step {
 }
 
 // changesOfOthers returns the changes that were made for the other messages.
-func changesOfOthers(m *messagelog.Message, l *model.DeliveryLog) (changes []messagelog.Step) {
+func changesOfOthers(m *messagelog.Message, l *deliverylog.Log) (changes []messagelog.Step) {
 	for _, other := range messagelog.Read(l) {
 		if other.Number == m.Number {
 			continue

@@ -5,23 +5,23 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file is for a delivery that met an error, and was acknowledged without its effect.
 
-func adviseOnIgnoredError(by trace, fault model.DeliveryEvent) Advice {
+func adviseOnIgnoredError(by trace, fault deliverylog.Event) Advice {
 	later := by.Changes(fault.At, by.Returned+1)
 	failed := by.StepHitBy(fault)
 	isCommit := strings.HasSuffix(strings.ToUpper(fault.Detail), "COMMIT")
-	acknowledgement, _ := by.Last(model.Acknowledged)
+	acknowledgement, _ := by.Last(deliverylog.Acknowledged)
 	isWebhook := acknowledgement.Status > 0
 	switch {
 	case by.triedAgain(fault.At):
 		return Shows("The delivery met an error, tried again, and returned nil without the effect.")
-	case fault.What == model.EffectPanics:
+	case fault.What == deliverylog.EffectPanics:
 		return Shows("The handler recovered from the panic, and returned nil.").So("Turn the panic into an error.")
-	case fault.What == model.EffectFails && messagelog.HTTPRequest.MatchString(fault.Detail):
+	case fault.What == deliverylog.EffectFails && messagelog.HTTPRequest.MatchString(fault.Detail):
 		return Shows("The provider answered with an error status, and the message was acknowledged.").
 			So("Return the error, so that the message comes again. An HTTP client reports a status such as 503 in the response, and not as an error.").
 			At(failed)
@@ -42,12 +42,12 @@ func adviseOnIgnoredError(by trace, fault model.DeliveryEvent) Advice {
 
 // wroteStatusBefore reports whether a webhook had written its status by then.
 func (t trace) wroteStatusBefore(at time.Duration) bool {
-	written, found := t.Last(model.StatusWritten)
+	written, found := t.Last(deliverylog.StatusWritten)
 	return found && written.At <= at
 }
 
 func adviseOnEarlyStatus(by trace) Advice {
-	written := messagelog.Last(by.Where(is(model.StatusWritten)))
+	written := messagelog.Last(by.Where(is(deliverylog.StatusWritten)))
 	unfinished := "its work was done"
 	isCommit := func(e *messagelog.Step) bool { return e.At >= written.At && e.Verb() == "COMMIT" }
 	if by.Where(isCommit) != nil {

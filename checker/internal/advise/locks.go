@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // adviseOnUnlockedRow is for two deliveries at once that decide by a row which exists, and then update it.
@@ -69,7 +69,7 @@ func (t trace) transactionBesideWatch() (messagelog.Step, bool) {
 
 // writeAfterWait returns the write that the delivery made right after it had waited for a lock, or the zero step.
 func (t trace) writeAfterWait() messagelog.Step {
-	wait, hasWaited := t.Last(model.WaitsForLock)
+	wait, hasWaited := t.Last(deliverylog.WaitsForLock)
 	resumed := first(t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At >= wait.At }))
 	if !hasWaited || !resumed.IsChange() {
 		return messagelog.Step{}

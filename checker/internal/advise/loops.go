@@ -10,7 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file compares what a consume loop has committed with what it had handled.
@@ -37,10 +37,10 @@ func (j *Loop) handledBy() func(worker, partition int, at time.Duration) int64 {
 	}
 	byReader := map[reader][]read{}
 	for _, m := range j.Messages {
-		if m.Count(model.Published) != 1 {
+		if m.Count(deliverylog.Published) != 1 {
 			continue // the log does not show which copy a delivery has read
 		}
-		place, _ := m.First(model.Published)
+		place, _ := m.First(deliverylog.Published)
 		for _, d := range m.Deliveries {
 			by := reader{d.Worker, place.Partition}
 			byReader[by] = append(byReader[by], read{d.Begun, place.Offset})
@@ -70,8 +70,8 @@ func (j *Loop) OnStop(m *messagelog.Message) Advice {
 		return Remedy(fmt.Sprintf(remedyStop, j.CommitOffset))
 	}
 	events := j.Log.Events
-	place, _ := m.First(model.Published)
-	stop := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.LoopReturned && e.At >= m.Effects[0].At })
+	place, _ := m.First(deliverylog.Published)
+	stop := slices.IndexFunc(events, func(e deliverylog.Event) bool { return e.What == deliverylog.LoopReturned && e.At >= m.Effects[0].At })
 	if stop < 0 {
 		return Advice{}
 	}
@@ -80,7 +80,7 @@ func (j *Loop) OnStop(m *messagelog.Message) Advice {
 	committed := int64(-1)
 	commitsByLag := map[int64]int{} // the lag is the handled offset minus the committed one
 	for i, e := range events {
-		if e.What != model.OffsetCommitted {
+		if e.What != deliverylog.OffsetCommitted {
 			continue
 		}
 		if i > 0 && events[i-1].What == e.What && events[i-1].Offset == e.Offset {
@@ -110,40 +110,40 @@ func (j *Loop) OnStop(m *messagelog.Message) Advice {
 }
 
 // wasCutShort reports whether the work on a message was still to come after a commit had passed it.
-func wasCutShort(m *messagelog.Message, l *model.DeliveryLog, commit model.DeliveryEvent) bool {
+func wasCutShort(m *messagelog.Message, l *deliverylog.Log, commit deliverylog.Event) bool {
 	for _, e := range l.Events {
 		if e.Worker != commit.Worker || e.At < commit.At {
 			continue
 		}
-		isWork := isOneOf(e.What, model.Delivered, model.Statement, model.StandsBefore, model.Continues, model.EffectFails)
-		isEnd := isOneOf(e.What, model.WorkerCrashed, model.ContextEnded) && e.Detail != model.EndOfTest
+		isWork := isOneOf(e.What, deliverylog.Delivered, deliverylog.Statement, deliverylog.StandsBefore, deliverylog.Continues, deliverylog.EffectFails)
+		isEnd := isOneOf(e.What, deliverylog.WorkerCrashed, deliverylog.ContextEnded) && e.Detail != deliverylog.EndOfTest
 		if (isWork && e.Message == m.Number) || isEnd {
 			return true
 		}
 	}
 	isStillPaused := func(d *messagelog.Delivery) bool {
-		pause, found := d.Last(model.StandsBefore, model.LateRequest, model.Continues)
-		return found && pause.What != model.Continues && pause.At <= commit.At
+		pause, found := d.Last(deliverylog.StandsBefore, deliverylog.LateRequest, deliverylog.Continues)
+		return found && pause.What != deliverylog.Continues && pause.At <= commit.At
 	}
 	return slices.ContainsFunc(m.InOrder(), isStillPaused)
 }
 
 // returnsAfter reports whether a consumer returned after a commit without handling another message.
-func (j *Loop) returnsAfter(commit model.DeliveryEvent) bool {
+func (j *Loop) returnsAfter(commit deliverylog.Event) bool {
 	from := max(0, slices.Index(j.Log.Events, commit))
 	for _, e := range j.Log.Events[from:] {
-		if e.Worker == commit.Worker && (e.What == model.Delivered || e.What.OfWorker()) {
-			return e.What == model.LoopReturned && e.Detail != model.EndOfTest
+		if e.Worker == commit.Worker && (e.What == deliverylog.Delivered || e.What.OfWorker()) {
+			return e.What == deliverylog.LoopReturned && e.Detail != deliverylog.EndOfTest
 		}
 	}
 	return false
 }
 
 // wasAskedToEnd reports whether the context of a consumer had ended before its commit.
-func (j *Loop) wasAskedToEnd(commit model.DeliveryEvent) (asked bool) {
+func (j *Loop) wasAskedToEnd(commit deliverylog.Event) (asked bool) {
 	for _, e := range j.Log.Events {
-		if e.Worker == commit.Worker && e.At <= commit.At && isOneOf(e.What, model.ContextEnded, model.LoopStarted) {
-			asked = e.What == model.ContextEnded
+		if e.Worker == commit.Worker && e.At <= commit.At && isOneOf(e.What, deliverylog.ContextEnded, deliverylog.LoopStarted) {
+			asked = e.What == deliverylog.ContextEnded
 		}
 	}
 	return asked
@@ -152,7 +152,7 @@ func (j *Loop) wasAskedToEnd(commit model.DeliveryEvent) (asked bool) {
 const remedyAtReturn = "Commit only the messages that have succeeded, also when the loop returns."
 
 // adviseOnCommit says why a commit or an ack has passed a message without its effect.
-func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent, isOwn bool) Advice {
+func (j *Loop) adviseOnCommit(m *messagelog.Message, commit deliverylog.Event, isOwn bool) Advice {
 	now := m.ProgressAt(commit)
 	if found := j.OnUnfinished(m); found != (Advice{}) {
 		return found
@@ -167,7 +167,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 	case now == messagelog.AtWork && m.CameAgain(commit.At) && !wasCutShort(m, j.Log, commit):
 		before := slices.DeleteFunc(tracesOf(m), func(t trace) bool { return t.Begun > commit.At })
 		return adviseOnSkip(m, before, before[len(before)-1])
-	case now == messagelog.Unread && j.Log.Has(model.CommittedEarly):
+	case now == messagelog.Unread && j.Log.Has(deliverylog.CommittedEarly):
 		return Remedy(j.TooHigh)
 	case wasCutShort(m, j.Log, commit) && comesBeforeWork:
 		return Remedy(j.TooEarly)
@@ -183,7 +183,7 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit model.DeliveryEvent,
 }
 
 // commitsUnread reports whether a commit names a message that nobody had begun. No order of commits would mend that.
-func (j *Loop) commitsUnread(commit model.DeliveryEvent) bool {
+func (j *Loop) commitsUnread(commit deliverylog.Event) bool {
 	named := j.messageAt(commit)
 	return named != nil && named.ProgressAt(commit) == messagelog.Unread
 }
@@ -193,7 +193,7 @@ func hasKeptWork(m *messagelog.Message) bool {
 	return slices.ContainsFunc(tracesOf(m), func(t trace) bool { return t.changedData() || t.madeEffect() })
 }
 
-func (j *Loop) adviseOnCommitAfterFailure(commit model.DeliveryEvent) Advice {
+func (j *Loop) adviseOnCommitAfterFailure(commit deliverylog.Event) Advice {
 	switch {
 	case j.Acks && commit.Detail == "": // the log does not show a redelivery that the loop skips
 		return Remedy("Acknowledge a message only after an attempt has succeeded, also a redelivered one. " + j.AfterFailure)
@@ -214,6 +214,6 @@ func (j *Loop) OnRace(numbers map[int]bool) Advice {
 
 // Name is "offset 2" or "message 2".
 func (j *Loop) Name(m *messagelog.Message) string {
-	last, _ := m.Last(model.Published)
+	last, _ := m.Last(deliverylog.Published)
 	return fmt.Sprintf("%s %d", j.Offset, last.Offset)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says why a delivery was acknowledged without its effect.
@@ -18,7 +18,7 @@ const (
 )
 
 // OnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
-func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelog.Delivery, missing string) Advice {
+func OnLoss(m *messagelog.Message, l *deliverylog.Log, acknowledged *messagelog.Delivery, missing string) Advice {
 	traces := slices.DeleteFunc(tracesOf(m), trace.isBrokenPoll)
 	by := traceOf(traces, acknowledged)
 	fault, failed := by.failure()
@@ -36,18 +36,18 @@ func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelo
 		return adviseOnEarlyStatus(by)
 	case failed:
 		return adviseOnIgnoredError(by, fault)
-	case l.Has(model.ManyRefusals):
+	case l.Has(deliverylog.ManyRefusals):
 		return Shows("The message was refused again and again while its claim lasted, and was then skipped.").
 			So("If you limit the attempts, count only those that get the claim. Keep a message that you give up as a dead letter.")
 	case m.Kind != "": // the delivery need not be the one that lacks its effect
 		return Advice{}
-	case by.Has(model.Retried):
+	case by.Has(deliverylog.Retried):
 		return adviseOnRetry(by)
-	case by.Has(model.EffectWritten) && !by.Has(model.CommittedEffect) && !m.Half:
+	case by.Has(deliverylog.EffectWritten) && !by.Has(deliverylog.CommittedEffect) && !m.Half:
 		return Shows("The effect was written, but its transaction was not committed.").So("Return nil only after the commit.")
 	case by.leavesWriteOpen():
 		return Shows("The message was acknowledged while the transaction with its writes was still open.").So("Commit before you answer.")
-	case by.Has(model.WorkerCrashed) && isOnlyDelivery && m.Overdue == "":
+	case by.Has(deliverylog.WorkerCrashed) && isOnlyDelivery && m.Overdue == "":
 		return Shows("The worker crashed after it had returned nil.").
 			So("Return nil only when the work is done, or stored as a job. Declare such jobs with scenarios.DeferredWork.")
 	case isOnlyDelivery && isAloneAndUndisturbed(m, l) && by.changedData():
@@ -59,7 +59,7 @@ func OnLoss(m *messagelog.Message, l *model.DeliveryLog, acknowledged *messagelo
 }
 
 // isAloneAndUndisturbed reports whether this is the log's only message, and it met neither a fault nor a race.
-func isAloneAndUndisturbed(m *messagelog.Message, l *model.DeliveryLog) bool {
+func isAloneAndUndisturbed(m *messagelog.Message, l *deliverylog.Log) bool {
 	return len(messagelog.Read(l)) == 1 && !m.Disturbed
 }
 
@@ -80,7 +80,7 @@ func (t trace) leavesWriteOpen() bool {
 	if len(requests) == 0 {
 		return false
 	}
-	last := &requests[len(requests)-1].DeliveryEvent
+	last := &requests[len(requests)-1].Event
 	return last.Transaction > 0 && last.Writes == "" && messagelog.IsWrite(last)
 }
 
@@ -89,7 +89,7 @@ func WasOnlyReplayed(m *messagelog.Message, name string) bool {
 	if slices.ContainsFunc(m.Effects, func(e messagelog.Effect) bool { return e.Name == name }) {
 		return false
 	}
-	isReplay := func(e model.DeliveryEvent) bool { return e.What == model.EffectReplayed && e.Detail == name }
+	isReplay := func(e deliverylog.Event) bool { return e.What == deliverylog.EffectReplayed && e.Detail == name }
 	return slices.ContainsFunc(m.InOrder(), func(d *messagelog.Delivery) bool { return slices.ContainsFunc(d.Events, isReplay) })
 }
 
@@ -97,7 +97,7 @@ func WasOnlyReplayed(m *messagelog.Message, name string) bool {
 func OnSharedKey(m *messagelog.Message) Advice {
 	found := Shows("The provider knew the idempotency key from another request.").So("Give each effect of each message its own key.")
 	for _, t := range tracesOf(m) {
-		if replayed := t.Where(is(model.EffectReplayed)); replayed != nil {
+		if replayed := t.Where(is(deliverylog.EffectReplayed)); replayed != nil {
 			return found.At(messagelog.Last(replayed))
 		}
 	}
@@ -107,7 +107,7 @@ func OnSharedKey(m *messagelog.Message) Advice {
 // adviseOnRetry is for a delivery whose last broken request was sent again.
 func adviseOnRetry(by trace) Advice {
 	requests := by.Requests()
-	if len(requests) < 2 || !by.Has(model.LostReply, model.LostLastReply) {
+	if len(requests) < 2 || !by.Has(deliverylog.LostReply, deliverylog.LostLastReply) {
 		return Advice{}
 	}
 	for i := 1; i < len(requests); i++ {
@@ -163,11 +163,11 @@ func adviseOnSkipAfterFailure(first, next trace) Advice {
 	case first.implicitCommit() != nil:
 		return Shows("%s committed the transaction before its work was done.", first.implicitCommit()[0].QuotedRequest()).
 			So("Keep that statement out of the transaction.").At(first.implicitCommit()[0])
-	case first.Has(model.EffectPanics) && first.Changes(0, failedAt) != nil && first.Changes(failedAt, messagelog.Never) != nil:
+	case first.Has(deliverylog.EffectPanics) && first.Changes(0, failedAt) != nil && first.Changes(failedAt, messagelog.Never) != nil:
 		mark := first.Changes(failedAt, messagelog.Never)[0]
 		return Shows("After the panic, the delivery sent %s.", mark.QuotedRequest()).
 			So("Mark a message as done only after its effect. A deferred function sees a nil error during a panic.").At(mark)
-	case first.Has(model.TimesOut) && first.Changes(failedAt, messagelog.Never) != nil:
+	case first.Has(deliverylog.TimesOut) && first.Changes(failedAt, messagelog.Never) != nil:
 		mark := first.Changes(failedAt, messagelog.Never)[0]
 		return Shows("After the timeout, the delivery sent %s, and the next one skipped the work.", mark.QuotedRequest()).
 			So("Save DONE only if the work has succeeded, and release the claim otherwise.").At(mark)
@@ -209,7 +209,7 @@ func (t trace) commitAfterError() []messagelog.Step {
 }
 
 // commits reports whether a statement has ended a transaction and kept its writes.
-func commits(e *messagelog.Step) bool { return e.Transaction > 0 && e.Writes == model.Kept }
+func commits(e *messagelog.Step) bool { return e.Transaction > 0 && e.Writes == deliverylog.Kept }
 
 // implicitCommit returns the statements that have committed a transaction without asking for it, as DDL does on MySQL.
 func (t trace) implicitCommit() []messagelog.Step {
@@ -219,7 +219,7 @@ func (t trace) implicitCommit() []messagelog.Step {
 }
 
 // adviseOnOtherMessage is for a first delivery that met no fault.
-func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by trace) Advice {
+func adviseOnOtherMessage(m *messagelog.Message, l *deliverylog.Log, by trace) Advice {
 	for _, other := range messagelog.Read(l) {
 		if other.Number == m.Number {
 			continue
@@ -230,14 +230,14 @@ func adviseOnOtherMessage(m *messagelog.Message, l *model.DeliveryLog, by trace)
 			}
 		}
 	}
-	isAfterAnother := slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.Acknowledged && e.Message != m.Number && e.At <= by.Begun
+	isAfterAnother := slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool {
+		return e.What == deliverylog.Acknowledged && e.Message != m.Number && e.At <= by.Begun
 	})
 	if !isAfterAnother || by.changedData() || by.madeEffect() {
 		return Advice{}
 	}
-	isFault := func(e model.DeliveryEvent) bool { return e.What.IsFault() }
-	if l.Has(model.TimePasses) || slices.ContainsFunc(l.Events, isFault) {
+	isFault := func(e deliverylog.Event) bool { return e.What.IsFault() }
+	if l.Has(deliverylog.TimePasses) || slices.ContainsFunc(l.Events, isFault) {
 		return Advice{}
 	}
 	return Shows("Nothing was broken, and the first delivery of this message changed nothing. Another message had come before it.").

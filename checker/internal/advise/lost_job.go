@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says why a stored job never had its effect.
@@ -14,7 +14,7 @@ import (
 func HintOfDeadLetters(m *messagelog.Message) string {
 	for _, t := range tracesOf(m) {
 		_, failed := t.failure()
-		survivedError := failed && !t.Has(model.WorkerCrashed)
+		survivedError := failed && !t.Has(deliverylog.WorkerCrashed)
 		if t.IsJob && survivedError && !slices.ContainsFunc(t.Requests(), isPop) {
 			return `If a job may end in a state such as "failed", name that state with DeadLetters. `
 		}
@@ -48,7 +48,7 @@ func adviseOnOwnMark(traces []trace) Advice {
 }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.
-func adviseOnQueueKeys(l *model.DeliveryLog, traces []trace) Advice {
+func adviseOnQueueKeys(l *deliverylog.Log, traces []trace) Advice {
 	var named []string
 	for _, risk := range messagelog.AcceptedIn(l) {
 		_, keys := risk.Split()
@@ -59,7 +59,7 @@ func adviseOnQueueKeys(l *model.DeliveryLog, traces []trace) Advice {
 	}
 	for _, t := range traces {
 		fault, failed := t.failure()
-		if !t.IsJob || !failed || fault.What == model.EffectFails {
+		if !t.IsJob || !failed || fault.What == deliverylog.EffectFails {
 			continue
 		}
 		sent := t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At <= fault.At })
@@ -106,9 +106,9 @@ func adviseOnLostJob(traces []trace) Advice {
 func (a Advice) afterCrashOfJob(traces []trace) Advice {
 	jobs := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool { return !t.IsJob })
 	job := jobs[len(jobs)-1]
-	crash, hasCrashed := job.Last(model.WorkerCrashed)
+	crash, hasCrashed := job.Last(deliverylog.WorkerCrashed)
 	requests := job.Requests()
-	if !hasCrashed || crash.Detail == model.EndOfTest || requests == nil {
+	if !hasCrashed || crash.Detail == deliverylog.EndOfTest || requests == nil {
 		return a
 	}
 	if a.Facts == "" {

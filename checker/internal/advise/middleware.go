@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // A middleware cannot put the effect into its transaction, and it answers with a status. So it has remedies of its own.
@@ -14,7 +15,7 @@ import (
 // OnMiddleware takes the advice that a handler would get.
 func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) Advice {
 	l := m.Facts.Log
-	if l.Has(model.ReusedKey) {
+	if l.Has(deliverylog.ReusedKey) {
 		return Remedy("Put the user and the whole path into the record's key. Save a hash of the body, and answer 422 if a duplicate has another one.").
 			At(first(tracesOf(m)[0].work()))
 	}
@@ -47,7 +48,7 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 }
 
 func (t trace) isAcknowledgedByRefusal() bool {
-	answer, isAcknowledged := t.Last(model.Acknowledged)
+	answer, isAcknowledged := t.Last(deliverylog.Acknowledged)
 	return isAcknowledged && answer.Status/100 != 2
 }
 
@@ -62,18 +63,18 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 	save := first(b.Changes(r.Second.At, messagelog.Never))
 	lacksSave := isStep(save) && !slices.ContainsFunc(a.Changes(r.First.At, messagelog.Never), save.HasSameRequest)
 	isInMemory := a.Requests() == nil && b.Requests() == nil
-	isPlainDuplicate := len(messagelog.CausesIn(m.Facts.Log)) == 0 && !m.Facts.Has(model.TimePasses)
+	isPlainDuplicate := len(messagelog.CausesIn(m.Facts.Log)) == 0 && !m.Facts.Has(deliverylog.TimePasses)
 	release := first(slices.DeleteFunc(a.Changes(r.First.At, messagelog.Never), func(e messagelog.Step) bool {
 		return slices.ContainsFunc(b.Requests(), e.HasSameRequest) // a success sends that, too
 	}))
 	mayLackSave := lacksSave || isInMemory
 	switch {
-	case a.Has(model.ContextEnded) && lacksSave && isStep(release):
+	case a.Has(deliverylog.ContextEnded) && lacksSave && isStep(release):
 		return Shows("The client gave up, and %s took the place of the save, although the effect had happened.", release.QuotedRequest()).
 			So("Wait for the endpoint, and release the key only if that has failed. Save with context.WithoutCancel.").At(release), true
-	case a.Has(model.ContextEnded) && b.isClean() && mayLackSave:
+	case a.Has(deliverylog.ContextEnded) && b.isClean() && mayLackSave:
 		return Shows("The client gave up, and the response was not saved.").So("Save it with context.WithoutCancel.").At(save), true
-	case a.Has(model.StandsBefore) && a.isClean() && lacksSave:
+	case a.Has(deliverylog.StandsBefore) && a.isClean() && lacksSave:
 		return Shows("The endpoint was slow, and its response was not saved.").So("Start the timeout of the save after the endpoint has returned.").At(save), true
 	case isPlainDuplicate && (!isInMemory || hasOneServer(m.Facts.Log)):
 		remedy := "Save each 2xx, also one without a body, under a key that is the same for a duplicate. " +
@@ -87,20 +88,20 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 			At(messagelog.Last(a.Changes(0, messagelog.Never))), true
 	case isInMemory && m.Facts.Crashes() != nil:
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
-	case isPlainDuplicate && a.Worker != b.Worker && b.Events[0].Detail != model.InSameProcess:
+	case isPlainDuplicate && a.Worker != b.Worker && b.Events[0].Detail != deliverylog.InSameProcess:
 		return Shows("The duplicate came to another worker, which did not know the key.").
 			So("Remember each key in a store that all servers share."), true
 	}
 	return Advice{}, false
 }
 
-func hasOneServer(l *model.DeliveryLog) bool {
-	return slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.OfMiddleware && e.Detail == model.InSameProcess
+func hasOneServer(l *deliverylog.Log) bool {
+	return slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool {
+		return e.What == deliverylog.OfMiddleware && e.Detail == deliverylog.InSameProcess
 	})
 }
 
-func remedyOfMiddleware(l *model.DeliveryLog, violated model.InvariantID) string {
+func remedyOfMiddleware(l *deliverylog.Log, violated model.InvariantID) string {
 	causes := messagelog.CausesIn(l)
 	switch {
 	case violated == model.DoneStaysDone:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says why two deliveries that ran at the same time both made the effect.
@@ -20,8 +20,8 @@ func (r repetition) adviseOnOverlap() Advice {
 		owner, rival = rival, owner
 	}
 	lastEffectAt := max(r.first.At, r.second.At)
-	pause := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.TimePasses && e.At >= owner.Begun && e.At <= lastEffectAt
+	pause := slices.IndexFunc(l.Events, func(e deliverylog.Event) bool {
+		return e.What == deliverylog.TimePasses && e.At >= owner.Begun && e.At <= lastEffectAt
 	})
 	hasWaited := pause >= 0
 
@@ -57,7 +57,7 @@ func (r repetition) adviseOnOverlap() Advice {
 	case hasWaited && hasClaim:
 		return Shows("Both workers were at work after %s had passed. The test assumes a lease of %v (scenarios.HandlerLease).",
 			wording.Escaped(l.Events[pause].Detail), l.Lease)
-	case rival.Events[0].Detail == model.InSameProcess && hasClaim:
+	case rival.Events[0].Detail == deliverylog.InSameProcess && hasClaim:
 		return Shows("Both deliveries ran through one handler, and the claim of the first did not stop the second.").
 			So("Claim the message in one atomic step, under an owner name that each delivery has to itself.")
 	case owner.Delivery != r.traces[0].Delivery && r.traces[0].changedData():
@@ -71,15 +71,15 @@ func (r repetition) adviseOnOverlap() Advice {
 // adviseOnStoppedHeartbeat is for a worker whose heartbeat has ended at a fault during its work.
 func (r repetition) adviseOnStoppedHeartbeat() (found Advice, explains bool) {
 	for _, t := range []trace{r.a, r.b} {
-		stall, hasStood := t.Last(model.StandsBefore)
+		stall, hasStood := t.Last(deliverylog.StandsBefore)
 		if !r.message.Renews || !r.message.IsOfHandler() || !hasStood {
 			continue
 		}
-		if shutdown, hasEnded := t.Last(model.ContextEnded); hasEnded && stall.At < shutdown.At {
+		if shutdown, hasEnded := t.Last(deliverylog.ContextEnded); hasEnded && stall.At < shutdown.At {
 			return Shows("The heartbeat ended with the caller's context, and the work went on.").
 				So("Give the heartbeat the context of the work, so that neither outlives the other."), true
 		}
-		if fault, hasFailed := t.Last(model.ServerError); hasFailed && stall.At < fault.At {
+		if fault, hasFailed := t.Last(deliverylog.ServerError); hasFailed && stall.At < fault.At {
 			return Shows("One renewal failed, and the worker sent no further one. Its claim ended while it was still at work.").
 				So("Go on renewing after an error. If you give the claim up instead, cancel the context of the work.").At(t.StepHitBy(fault)), true
 		}

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file is for a message that was unfinished when the commit of a later one passed it. The usual causes are a loop that goes on
 // after an error, and a commit before the work. But a pool of workers may do neither, and still commit out of order.
 
 // adviseOnPool returns no advice unless the log speaks against the usual causes.
-func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent) Advice {
+func (j *Loop) adviseOnPool(lost *messagelog.Message, commit deliverylog.Event) Advice {
 	later := j.messageAt(commit)
 	if later == nil || later == lost {
 		return Advice{}
@@ -28,7 +28,7 @@ func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent
 	if !run.hasWorkedOn(later, commit.At) {
 		return Advice{}
 	}
-	mayComeAgain := lost.HasCopies() || later.HasCopies() || j.Log.Has(model.OffsetsReset)
+	mayComeAgain := lost.HasCopies() || later.HasCopies() || j.Log.Has(deliverylog.OffsetsReset)
 	if run.beginsFirst(later, lost) && !mayComeAgain {
 		return Shows("The consumer began the messages out of order, and %s overtook %s.", j.Name(later), j.Name(lost)).So(j.WithLater)
 	}
@@ -39,16 +39,16 @@ func (j *Loop) adviseOnPool(lost *messagelog.Message, commit model.DeliveryEvent
 }
 
 // wereHandledAtOnce reports whether the committing consumer did the work of the quick message while the slow one was unfinished.
-func wereHandledAtOnce(slow, quick *messagelog.Message, commit model.DeliveryEvent) bool {
+func wereHandledAtOnce(slow, quick *messagelog.Message, commit deliverylog.Event) bool {
 	slowWork, isSlowBegun := lastTraceBefore(slow, commit)
 	quickWork, isQuickBegun := lastTraceBefore(quick, commit)
 	return isSlowBegun && isQuickBegun && slowWork.isBusyBeside(quickWork, commit)
 }
 
 // messageAt returns the message with the offset of a commit, or nil.
-func (j *Loop) messageAt(commit model.DeliveryEvent) *messagelog.Message {
-	isThere := func(e model.DeliveryEvent) bool {
-		return e.What == model.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
+func (j *Loop) messageAt(commit deliverylog.Event) *messagelog.Message {
+	isThere := func(e deliverylog.Event) bool {
+		return e.What == deliverylog.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
 	}
 	for _, m := range j.Messages {
 		if slices.ContainsFunc(m.OfLoop, isThere) {
@@ -59,7 +59,7 @@ func (j *Loop) messageAt(commit model.DeliveryEvent) *messagelog.Message {
 }
 
 // lastTraceBefore returns the delivery of a message that the committing consumer had begun last.
-func lastTraceBefore(m *messagelog.Message, commit model.DeliveryEvent) (_ trace, found bool) {
+func lastTraceBefore(m *messagelog.Message, commit deliverylog.Event) (_ trace, found bool) {
 	for _, t := range slices.Backward(tracesOf(m)) {
 		if t.Worker == commit.Worker && t.Begun <= commit.At {
 			return t, true
@@ -69,23 +69,23 @@ func lastTraceBefore(m *messagelog.Message, commit model.DeliveryEvent) (_ trace
 }
 
 // isBusyBeside reports whether a delivery was unfinished at the commit, although another one had done its work meanwhile.
-func (t trace) isBusyBeside(other trace, commit model.DeliveryEvent) bool {
+func (t trace) isBusyBeside(other trace, commit deliverylog.Event) bool {
 	hasWorked := other.Changes(0, commit.At) != nil || other.madeEffect()
-	pause, hasPaused := t.Last(model.StandsBefore, model.LateRequest, model.Continues)
-	isPaused := hasPaused && pause.What != model.Continues
+	pause, hasPaused := t.Last(deliverylog.StandsBefore, deliverylog.LateRequest, deliverylog.Continues)
+	isPaused := hasPaused && pause.What != deliverylog.Continues
 	goesOn := t.Where(func(e *messagelog.Step) bool { return e.IsRequest() && e.At > commit.At }) != nil
 	return hasWorked && (isPaused || goesOn)
 }
 
 // loopRun has the events of one consumer, from a start of its loop to the end.
-type loopRun []model.DeliveryEvent
+type loopRun []deliverylog.Event
 
-func (j *Loop) runAround(commit model.DeliveryEvent) (run loopRun) {
+func (j *Loop) runAround(commit deliverylog.Event) (run loopRun) {
 	for _, e := range j.Log.Events {
 		if e.Worker != commit.Worker {
 			continue
 		}
-		if e.What == model.LoopStarted {
+		if e.What == deliverylog.LoopStarted {
 			if e.At > commit.At {
 				break
 			}
@@ -99,14 +99,14 @@ func (j *Loop) runAround(commit model.DeliveryEvent) (run loopRun) {
 // beginsFirst reports whether the run has received both messages, and a before b.
 func (run loopRun) beginsFirst(a, b *messagelog.Message) bool {
 	receiptOf := func(m *messagelog.Message) int {
-		return slices.IndexFunc(run, func(e model.DeliveryEvent) bool { return e.What == model.Delivered && e.Message == m.Number })
+		return slices.IndexFunc(run, func(e deliverylog.Event) bool { return e.What == deliverylog.Delivered && e.Message == m.Number })
 	}
 	return receiptOf(a) >= 0 && receiptOf(a) < receiptOf(b)
 }
 
 func (run loopRun) hasWorkedOn(m *messagelog.Message, by time.Duration) bool {
-	return slices.ContainsFunc(run, func(e model.DeliveryEvent) bool {
-		isWork := isOneOf(e.What, model.Statement, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+	return slices.ContainsFunc(run, func(e deliverylog.Event) bool {
+		isWork := isOneOf(e.What, deliverylog.Statement, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten)
 		return isWork && e.Message == m.Number && e.At <= by
 	})
 }
@@ -115,10 +115,10 @@ func (run loopRun) hasWorkedOn(m *messagelog.Message, by time.Duration) bool {
 func (run loopRun) endsWithError() bool {
 	for _, e := range run {
 		switch e.What {
-		case model.ContextEnded, model.WorkerCrashed:
+		case deliverylog.ContextEnded, deliverylog.WorkerCrashed:
 			return false
-		case model.LoopReturned:
-			return e.Detail != "" && e.Detail != model.EndOfTest
+		case deliverylog.LoopReturned:
+			return e.Detail != "" && e.Detail != deliverylog.EndOfTest
 		}
 	}
 	return false

@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // OnRefusal says why a handler keeps returning an error, and how long the kit has waited.
-func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
+func OnRefusal(m *messagelog.Message, l *deliverylog.Log) Advice {
 	traces := tracesOf(m)
 	if len(traces) == 0 {
 		return Advice{}
 	}
 	found := causeOfRefusal(traces).withIdleTakeover(traces[len(traces)-1])
-	if m.OfLoop != nil || !l.Has(model.TimePasses) {
+	if m.OfLoop != nil || !l.Has(deliverylog.TimePasses) {
 		return found
 	}
 	latest := traces[len(traces)-1]
@@ -26,7 +26,7 @@ func OnRefusal(m *messagelog.Message, l *model.DeliveryLog) Advice {
 		until = latest.Returned
 	}
 	waited := (until - traces[0].Begun).Round(100 * time.Millisecond)
-	if l.Has(model.DataAged) {
+	if l.Has(deliverylog.DataAged) {
 		return found.And(fmt.Sprintf("The kit kept delivering the message while it made the data %v older.", waited))
 	}
 	return found.And(fmt.Sprintf("The kit kept delivering the message for %v. If a claim lasts longer, state that with scenarios.HandlerLease.", waited))
@@ -61,14 +61,14 @@ func causeOfRefusal(traces []trace) Advice {
 	}
 	endless, isEndless := endlessKey(first, last)
 	wasAcknowledged := slices.ContainsFunc(traces, func(t trace) bool { return t.Acknowledged })
-	refusal, _ := last.Last(model.HandlerError)
+	refusal, _ := last.Last(deliverylog.HandlerError)
 	switch {
 	case wasAcknowledged && refusal.Status > 0:
 		return OnRefusedDuplicate().At(last.lastRefusedWrite())
 	case wasAcknowledged:
 		return Shows("An earlier delivery was acknowledged.").
 			So("Return nil for a message that is done. If your consumer acknowledges this error, return nil for it in the test.").At(last.lastRefusedWrite())
-	case first.Requests() != nil && last.Requests() == nil && first.Has(model.EffectPanics):
+	case first.Requests() != nil && last.Requests() == nil && first.Has(deliverylog.EffectPanics):
 		return Shows("Since the panic, the handler refuses the message without a request, so the cause is in its memory.").
 			So("Release such state with defer.")
 	case first.Requests() != nil && last.Requests() == nil:
@@ -93,7 +93,7 @@ func adviseOnBlockingWrite(earlier []trace, refused trace) Advice {
 		case hasFailed && write.At > fault.At:
 			return Shows("After an error, %s stored the failure, which refuses each later delivery.", write.QuotedRequest()).
 				So("Store only a final result. After an error that may pass, release the claim, or let the next delivery take it over.").At(write)
-		case setsTTL(&write) && t.Has(model.WorkerCrashed): // no heartbeat outlives its process
+		case setsTTL(&write) && t.Has(deliverylog.WorkerCrashed): // no heartbeat outlives its process
 			return Shows("The key of %s outlived its delivery, and refuses the message until it expires.", write.QuotedRequest()).
 				So("Give the claim a lease that is much shorter than the TTL of a finished message.").At(write)
 		case setsTTL(&write):
@@ -142,7 +142,7 @@ func unlockElsewhere(t trace) (messagelog.Step, bool) {
 func unreleasedLock(holder, refused trace) (messagelog.Step, bool) {
 	lock, attempt := first(holder.Where(locksSession)), messagelog.Last(refused.work())
 	isTaken := isStep(lock) && !lock.FoundNothing()
-	isFreed := holder.Where(unlocksSession) != nil || holder.Has(model.WorkerCrashed)
+	isFreed := holder.Where(unlocksSession) != nil || holder.Has(deliverylog.WorkerCrashed)
 	if !isTaken || isFreed {
 		return lock, false
 	}

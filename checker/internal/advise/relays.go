@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says why a relay has published too much or too little.
@@ -21,7 +21,7 @@ type Relay struct {
 }
 
 // NewRelay takes the events of the log.
-func NewRelay(l *model.DeliveryLog, events []*messagelog.OutboxEvent) Relay {
+func NewRelay(l *deliverylog.Log, events []*messagelog.OutboxEvent) Relay {
 	steps := sync.OnceValue(func() map[int][]messagelog.Step {
 		return groupBy(messagelog.Steps(l), func(e messagelog.Step) int { return e.Message })
 	})
@@ -84,10 +84,10 @@ func (j Relay) OnPhantom(e *messagelog.OutboxEvent) Advice {
 
 // OnOrder is for an event that lies behind a later one with the same key.
 func (j Relay) OnOrder(e, later *messagelog.OutboxEvent) Advice {
-	sent, _ := e.First(model.PublishSent)
-	laterSent, _ := later.First(model.PublishSent)
+	sent, _ := e.First(deliverylog.PublishSent)
+	laterSent, _ := later.First(deliverylog.PublishSent)
 	switch {
-	case e.Has(model.PublishRefused):
+	case e.Has(deliverylog.PublishRefused):
 		return Shows("The broker had refused %s.", e).So("After a failed publish, hold back the later events of its key.")
 	case sent.Worker != laterSent.Worker:
 		return Shows("Two processes published the events of one key.").
@@ -98,15 +98,17 @@ func (j Relay) OnOrder(e, later *messagelog.OutboxEvent) Advice {
 
 // OnMissing is for a committed event that the broker lacks.
 func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
-	crash, crashed := e.First(model.WorkerCrashed)
+	crash, crashed := e.First(deliverylog.WorkerCrashed)
 	rows := j.outboxWrites(e)
 	hasOutbox := slices.ContainsFunc(j.Events, func(other *messagelog.OutboxEvent) bool { return other.IsSentByRelay() || j.hasOutboxWrite(other) })
 	writersSend := slices.ContainsFunc(j.Events, (*messagelog.OutboxEvent).IsSentByWriter)
 	writerCrashed := crashed && crash.Worker == e.Writer
 	relayCrashed := crashed && crash.Worker != e.Writer
-	dead := slices.IndexFunc(j.Events, func(other *messagelog.OutboxEvent) bool { return other.Key == e.Key && other.Has(model.MessageAside) })
+	dead := slices.IndexFunc(j.Events, func(other *messagelog.OutboxEvent) bool {
+		return other.Key == e.Key && other.Has(deliverylog.MessageAside)
+	})
 	switch {
-	case dead >= 0 && !e.Has(model.PublishSent):
+	case dead >= 0 && !e.Has(deliverylog.PublishSent):
 		return Shows("The earlier %s of the same key is a dead letter, and no process sent this one.", j.Events[dead]).
 			So("Let an event wait only for those that you still retry. If it waits on purpose, say so with the option InOrder.").At(j.pollFor(rows))
 	case e.IsPassed(j.Events):
@@ -121,14 +123,14 @@ func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	case rows == nil && writerCrashed && slices.ContainsFunc(j.Events, j.hasOutboxWrite):
 		return Shows("The writer crashed after its commit, and had no row in the relay's table yet.").
 			So("Write the outbox row in the transaction of the business change.")
-	case e.Has(model.PublishRefused) && e.IsSentByRelay() && !crashed:
+	case e.Has(deliverylog.PublishRefused) && e.IsSentByRelay() && !crashed:
 		return Shows("The broker refused the event, and no later attempt delivered it.").
 			So("Retry without a limit, and take a row out of the outbox only after the broker has acknowledged its message. " +
 				"Tell the kit of a deliberate limit with DeadLetters.").At(j.onlyChangeOf(rows))
 	case relayCrashed && j.relayTrace().changedData():
 		return Shows("The relay crashed at the event, and no later attempt delivered it.").
 			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.").At(j.onlyChangeOf(rows))
-	case e.Has(model.PublishSent):
+	case e.Has(deliverylog.PublishSent):
 		return Shows("The event was sent, but the broker did not keep it.")
 	}
 	return Shows("No process sent the event.")

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says why a second effect was not prevented, in a handler or a loop.
@@ -18,7 +18,7 @@ const (
 
 // repetition is an effect that happened twice, with the deliveries that made it.
 type repetition struct {
-	log           *model.DeliveryLog
+	log           *deliverylog.Log
 	message       *messagelog.Message
 	traces        []trace // all deliveries of the message
 	a, b          trace   // a made the first effect, and b the second; they may be the same delivery
@@ -27,7 +27,7 @@ type repetition struct {
 }
 
 // OnRepeat is for an effect that has happened twice.
-func OnRepeat(m *messagelog.Message, l *model.DeliveryLog, r messagelog.Repeat) Advice {
+func OnRepeat(m *messagelog.Message, l *deliverylog.Log, r messagelog.Repeat) Advice {
 	switch {
 	case r.Second.Keyed:
 		return Shows("The provider got the effect under two idempotency keys.").So("Derive the key from the message alone.").At(callOf(l, r.Second))
@@ -43,7 +43,7 @@ func OnRepeat(m *messagelog.Message, l *model.DeliveryLog, r messagelog.Repeat) 
 
 // OnResult is for watched data with too many effects. The kit does not know which deliveries wrote them, so one pair has to have
 // more changes in common than any other.
-func OnResult(m *messagelog.Message, l *model.DeliveryLog) Advice {
+func OnResult(m *messagelog.Message, l *deliverylog.Log) Advice {
 	traces := tracesOf(m)
 	writers := slices.DeleteFunc(slices.Clone(traces), func(t trace) bool {
 		return t.IsJob != m.HasJob || t.Changes(0, m.Result.At+1) == nil
@@ -116,7 +116,7 @@ func (r repetition) advise() Advice {
 		return r.adviseOnJob()
 	case r.a.Delivery == r.b.Delivery:
 		return r.adviseOnOneDelivery()
-	case r.a.Events[0].Detail == model.UnderNewID || r.b.Events[0].Detail == model.UnderNewID:
+	case r.a.Events[0].Detail == deliverylog.UnderNewID || r.b.Events[0].Detail == deliverylog.UnderNewID:
 		return Shows("The event came under two message ids.").So("Recognise a duplicate by the event, in one atomic step.")
 	}
 	if found, explains := r.adviseOnStoppedHeartbeat(); explains {
@@ -129,7 +129,7 @@ func (r repetition) advise() Advice {
 		return found
 	}
 	workersOverlap := r.a.Worker != r.b.Worker && r.a.Overlaps(r.b.Delivery)
-	if workersOverlap || r.b.Events[0].Detail == model.InSameProcess {
+	if workersOverlap || r.b.Events[0].Detail == deliverylog.InSameProcess {
 		return r.adviseOnOverlap()
 	}
 	if save, isRefused := r.refusedSave(); isRefused {
@@ -163,7 +163,7 @@ func (r repetition) refusedSave() (save messagelog.Step, isRefused bool) {
 func adviseOnErrorBefore(t trace, effectAt time.Duration) (found Advice, explains bool) {
 	changedData := t.changedData()
 	for _, e := range t.Steps {
-		if e.Fate != model.RolledBack || e.At >= effectAt {
+		if e.Fate != deliverylog.RolledBack || e.At >= effectAt {
 			continue
 		}
 		isSentAgain := slices.ContainsFunc(t.Steps, func(again messagelog.Step) bool { return again.At > e.At && again.HasSameRequest(e) })
@@ -176,7 +176,7 @@ func adviseOnErrorBefore(t trace, effectAt time.Duration) (found Advice, explain
 	if !failed || fault.At >= effectAt {
 		return Advice{}, false
 	}
-	if isOneOf(fault.What, model.ContextEnded, model.EffectFails, model.EffectPanics) {
+	if isOneOf(fault.What, deliverylog.ContextEnded, deliverylog.EffectFails, deliverylog.EffectPanics) {
 		return Advice{}, false // no request of the dedup check has failed
 	}
 	sqlAfterFault := t.Where(func(e *messagelog.Step) bool {
@@ -216,7 +216,7 @@ func (r repetition) adviseOnJob() Advice {
 
 // sharedClaimOfJobs returns the update with which two workers have taken the only stored job.
 func (r repetition) sharedClaimOfJobs() (claim messagelog.Step, isShared bool) {
-	isUndisturbed := r.a.isClean() && r.b.isClean() && !r.log.Has(model.TimePasses)
+	isUndisturbed := r.a.isClean() && r.b.isClean() && !r.log.Has(deliverylog.TimePasses)
 	areJobsOfTwoWorkers := r.a.IsJob && r.b.IsJob && r.a.Worker != r.b.Worker
 	if !isUndisturbed || !areJobsOfTwoWorkers {
 		return claim, false
@@ -261,15 +261,15 @@ func (r repetition) adviseOnOneDelivery() Advice {
 // isCutByShutdown reports whether a shutdown kept the first delivery from writing its dedup record. The second delivery shows that
 // this record comes after the effect.
 func (r repetition) isCutByShutdown() bool {
-	contextEnded := slices.ContainsFunc(r.log.Events, func(e model.DeliveryEvent) bool {
+	contextEnded := slices.ContainsFunc(r.log.Events, func(e deliverylog.Event) bool {
 		isBetween := r.a.Begun <= e.At && e.At <= r.b.Begun
-		return e.What == model.ContextEnded && e.Worker == r.a.Worker && isBetween
+		return e.What == deliverylog.ContextEnded && e.Worker == r.a.Worker && isBetween
 	})
 	marksAfterEffect := r.b.Changes(r.second.At, messagelog.Never) != nil || (r.b.Requests() == nil && r.message.OfLoop == nil)
 	if !contextEnded || !marksAfterEffect || r.first.Transaction {
 		return false
 	}
-	return !r.a.Has(model.EffectFails, model.ServerError) && r.a.Changes(r.first.At, messagelog.Never) == nil
+	return !r.a.Has(deliverylog.EffectFails, deliverylog.ServerError) && r.a.Changes(r.first.At, messagelog.Never) == nil
 }
 
 func (r repetition) adviseOnShutdown() Advice {
@@ -284,19 +284,19 @@ func (r repetition) adviseOnFailureAfterEffect() Advice {
 	later := a.Changes(failedAt, messagelog.Never)
 	broken := a.StepHitBy(fault)
 	switch {
-	case failedAt == messagelog.Never, failedAt < r.first.At && fault.What != model.ContextEnded:
+	case failedAt == messagelog.Never, failedAt < r.first.At && fault.What != deliverylog.ContextEnded:
 		return Advice{}
 	case later != nil:
 		return Shows("The first delivery failed after its effect, and then sent %s.", later[0].QuotedRequest())
-	case !a.Acknowledged && len(r.message.Expected) > 1 && fault.What == model.EffectFails:
+	case !a.Acknowledged && len(r.message.Expected) > 1 && fault.What == deliverylog.EffectFails:
 		return Shows("The delivery failed between two effects, and the next one repeated the first.").
 			So("Keep a dedup record for each effect.")
-	case !r.first.Transaction && a.Acknowledged && broken.IsRequest() && !r.log.Has(model.OfMiddleware):
+	case !r.first.Transaction && a.Acknowledged && broken.IsRequest() && !r.log.Has(deliverylog.OfMiddleware):
 		return Shows("A request after the effect failed, and the message was acknowledged all the same.").
 			So("If that request saves DONE, try it again, and return its error if it still fails.").At(broken)
 	case !r.first.Transaction:
 		return Advice{}
-	case !r.log.Has(model.TimePasses) || len(r.b.Changes(0, messagelog.Never)) > len(a.Changes(0, messagelog.Never)):
+	case !r.log.Has(deliverylog.TimePasses) || len(r.b.Changes(0, messagelog.Never)) > len(a.Changes(0, messagelog.Never)):
 		return Shows("The first delivery ended after its effect was kept, and nothing stopped the next one.").
 			So(remedyOneTransaction).At(r.writeOutsideEffect())
 	}
@@ -309,12 +309,12 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 	between := slices.IndexFunc(r.traces, func(t trace) bool {
 		return t.Delivery != a.Delivery && t.Delivery != b.Delivery && t.Changes(a.Returned, b.Begun) != nil
 	})
-	hasWaited := slices.ContainsFunc(r.log.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.TimePasses && e.At >= a.Begun && e.At <= b.Begun
+	hasWaited := slices.ContainsFunc(r.log.Events, func(e deliverylog.Event) bool {
+		return e.What == deliverylog.TimePasses && e.At >= a.Begun && e.At <= b.Begun
 	})
 	isExternalInLoop := r.message.OfLoop != nil && !r.first.Transaction
 	switch {
-	case !b.isClean() || r.log.Has(model.ServerCrashed):
+	case !b.isClean() || r.log.Has(deliverylog.ServerCrashed):
 		return Advice{}
 	case between >= 0 && !r.traces[between].Acknowledged:
 		stale := r.traces[between].Changes(a.Returned, b.Begun)[0]
@@ -330,7 +330,7 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 		delay := (b.Begun - a.Returned).Round(100 * time.Millisecond)
 		return Shows("The duplicate came %v later, and went the way of a new message.", delay).
 			So("Remember a message that is done for as long as your broker may repeat it.").At(r.expiringMark())
-	case isExternalInLoop && r.log.Has(model.ContextEnded) && a.changedData():
+	case isExternalInLoop && r.log.Has(deliverylog.ContextEnded) && a.changedData():
 		return Advice{}
 	}
 	return r.adviseOnUndetectedDuplicate()

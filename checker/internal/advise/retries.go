@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file is about a retry that does not begin a new transaction.
@@ -41,13 +41,13 @@ func (r repetition) adviseOnWriteAfterError() (found Advice, explains bool) {
 func (r repetition) adviseOnRetryAfterRollback() (found Advice, explains bool) {
 	requests := r.a.Requests()
 	for i, failed := range requests {
-		if failed.Transaction == 0 || failed.Writes != model.RolledBack {
+		if failed.Transaction == 0 || failed.Writes != deliverylog.RolledBack {
 			continue
 		}
 		later := requests[i+1:]
 		goesOn := slices.ContainsFunc(later, func(e messagelog.Step) bool { return e.Transaction == 0 && e.IsChange() && e.HasSameRequest(failed) })
 		lost := slices.IndexFunc(requests[:i], func(e messagelog.Step) bool {
-			isLeftOut := e.Transaction == failed.Transaction && e.Fate == model.RolledBack && !slices.ContainsFunc(later, e.HasSameRequest)
+			isLeftOut := e.Transaction == failed.Transaction && e.Fate == deliverylog.RolledBack && !slices.ContainsFunc(later, e.HasSameRequest)
 			return isLeftOut && slices.ContainsFunc(r.b.Changes(0, messagelog.Never), e.HasSameRequest)
 		})
 		if goesOn && lost >= 0 {
@@ -59,7 +59,7 @@ func (r repetition) adviseOnRetryAfterRollback() (found Advice, explains bool) {
 }
 
 // adviseOnOwnRecord is for a retry that has skipped the work, because it met the insert of the attempt before.
-func adviseOnOwnRecord(l *model.DeliveryLog, by trace) (found Advice, explains bool) {
+func adviseOnOwnRecord(l *deliverylog.Log, by trace) (found Advice, explains bool) {
 	if by.isInBatch(l) {
 		return Advice{}, false
 	}
@@ -83,7 +83,7 @@ func adviseOnOwnRecord(l *model.DeliveryLog, by trace) (found Advice, explains b
 }
 
 // isInBatch reports whether the worker had another message at the same time. Equal statements may then be for different messages.
-func (t trace) isInBatch(l *model.DeliveryLog) bool {
+func (t trace) isInBatch(l *deliverylog.Log) bool {
 	return slices.ContainsFunc(messagelog.Read(l), func(m *messagelog.Message) bool {
 		isBeside := func(d *messagelog.Delivery) bool { return d.Worker == t.Worker && d.Overlaps(t.Delivery) }
 		return m.Number != t.Events[0].Message && slices.ContainsFunc(m.InOrder(), isBeside)
@@ -99,7 +99,7 @@ func hitDuplicateKey(e *messagelog.Step) bool {
 // hasErrorBetween looks for an error that a transaction can outlive.
 func hasErrorBetween(steps []messagelog.Step, from, until time.Duration) bool {
 	return slices.ContainsFunc(steps, func(e messagelog.Step) bool {
-		isError := isOneOf(e.What, model.ServerError, model.EffectFails, model.EffectPanics, model.HandlerError)
+		isError := isOneOf(e.What, deliverylog.ServerError, deliverylog.EffectFails, deliverylog.EffectPanics, deliverylog.HandlerError)
 		return isError && from <= e.At && e.At <= until
 	})
 }

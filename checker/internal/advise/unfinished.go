@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file is for a loop that has committed past a message because of another message, or because of a rebalance.
 
 // OnUnfinished looks for the other message or the rebalance that has led to the commit.
 func (j *Loop) OnUnfinished(m *messagelog.Message) Advice {
-	own, _ := m.Last(model.EndsPassed)
+	own, _ := m.Last(deliverylog.EndsPassed)
 	commit, isPassed := m.Passing(own.Partition, own.Offset)
 	if !isPassed || j.Acks {
 		return Advice{}
@@ -22,10 +22,10 @@ func (j *Loop) OnUnfinished(m *messagelog.Message) Advice {
 }
 
 // adviseOnRebalance is for a consumer that has given a message up at a rebalance, and has committed past it.
-func (j *Loop) adviseOnRebalance(m *messagelog.Message, commit model.DeliveryEvent) Advice {
+func (j *Loop) adviseOnRebalance(m *messagelog.Message, commit deliverylog.Event) Advice {
 	rebalance, found := m.RebalanceBefore(j.Log, commit)
 	wasHeldUntilThen := slices.ContainsFunc(m.InOrder(), func(d *messagelog.Delivery) bool {
-		pause, isPaused := d.Last(model.StandsBefore, model.LateRequest)
+		pause, isPaused := d.Last(deliverylog.StandsBefore, deliverylog.LateRequest)
 		return isPaused && pause.At <= rebalance.At
 	})
 	if !found || (wasCutShort(m, j.Log, commit) && !wasHeldUntilThen) {
@@ -44,12 +44,12 @@ func (j *Loop) adviseOnRebalance(m *messagelog.Message, commit model.DeliveryEve
 }
 
 // hasOtherCause reports whether an event is a failure that did not come from a context which the rebalance has ended.
-func hasOtherCause(e, rebalance model.DeliveryEvent) bool {
+func hasOtherCause(e, rebalance deliverylog.Event) bool {
 	switch e.What {
-	case model.EffectFails:
+	case deliverylog.EffectFails:
 		return e.At < rebalance.At || !strings.Contains(e.Detail, "context canceled")
-	case model.LostRequest, model.LostReply: // a driver drops its connection when the context ends
+	case deliverylog.LostRequest, deliverylog.LostReply: // a driver drops its connection when the context ends
 		return e.At < rebalance.At
 	}
-	return isOneOf(e.What, model.ServerError, model.NetworkBroken, model.EffectPanics)
+	return isOneOf(e.What, deliverylog.ServerError, deliverylog.NetworkBroken, deliverylog.EffectPanics)
 }

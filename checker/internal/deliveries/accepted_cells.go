@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says which findings of a handler an accepted cell excuses. [model.Harm.After] has the rules.
@@ -39,7 +40,7 @@ func (c cell) isMetBy(m *messagelog.Message, d *messagelog.Delivery) bool {
 // excuseByCells returns the cells that excuse a finding or some of its repeats, and marks the message.
 func (j *riskJudge) excuseByCells(f *Violation, met causesOf) []model.Risk {
 	m := f.Of
-	lostRows := m.Facts.Details[model.ServerLostData] != "" // no cell covers a database that forgets
+	lostRows := m.Facts.Details[deliverylog.ServerLostData] != "" // no cell covers a database that forgets
 	if !m.IsOfHandler() || lostRows {
 		return nil
 	}
@@ -111,9 +112,9 @@ func (j *riskJudge) explainsRepeat(m *messagelog.Message, r messagelog.Repeat, c
 // releasesAfterFailingOpen reports whether a delivery has gone on to its work after an error of the store, and has deleted a record in
 // [from, until) because that work failed. It cannot know whether the record is its own.
 func releasesAfterFailingOpen(t messagelog.Trace, from, until time.Duration) bool {
-	failure, hasFailed := t.Last(model.EffectFails)
-	isEarlierError := func(e model.DeliveryEvent) bool {
-		return e.At <= failure.At && slices.Contains([]model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply}, e.What)
+	failure, hasFailed := t.Last(deliverylog.EffectFails)
+	isEarlierError := func(e deliverylog.Event) bool {
+		return e.At <= failure.At && slices.Contains([]deliverylog.Step{deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply}, e.What)
 	}
 	isRelease := func(e messagelog.Step) bool { return e.IsDeletion() }
 	return hasFailed && slices.ContainsFunc(t.Events, isEarlierError) && slices.ContainsFunc(t.Changes(max(from, failure.At), until), isRelease)
@@ -184,26 +185,26 @@ func mayHaveWritten(t messagelog.Trace, acknowledged *messagelog.Delivery) bool 
 		case !e.MayWrite() || neverArrived(t, e):
 			return false
 		case acknowledged == nil:
-			return e.Fate != model.RolledBack
+			return e.Fate != deliverylog.RolledBack
 		case e.At > acknowledged.Returned:
 			return false
 		case t.Delivery == acknowledged && e.HasFailed(): // it has taken that error for a duplicate, whatever else its pipeline wrote
 			return false
-		case t.Delivery == acknowledged && t.Has(model.CheckFailed) && e.IsAnswered(): // the same, whatever it has counted or logged
+		case t.Delivery == acknowledged && t.Has(deliverylog.CheckFailed) && e.IsAnswered(): // the same, whatever it has counted or logged
 			return false
 		}
-		return e.Fate != model.RolledBack || t.Overlaps(acknowledged) // the write's lock may have turned the other one away
+		return e.Fate != deliverylog.RolledBack || t.Overlaps(acknowledged) // the write's lock may have turned the other one away
 	})
 }
 
 func neverArrived(t messagelog.Trace, request messagelog.Step) bool {
-	return !request.IsAnswered() && slices.ContainsFunc(t.Events, func(fault model.DeliveryEvent) bool {
-		return fault.What == model.LostRequest && t.StepHitBy(fault).DeliveryEvent == request.DeliveryEvent
+	return !request.IsAnswered() && slices.ContainsFunc(t.Events, func(fault deliverylog.Event) bool {
+		return fault.What == deliverylog.LostRequest && t.StepHitBy(fault).Event == request.Event
 	})
 }
 
 // KnownCell is [KnownRisk] for cells. It looks for the narrowest one that excuses the violation of a log.
-func KnownCell(l *model.DeliveryLog) (report.Finding, model.Risk) {
+func KnownCell(l *deliverylog.Log) (report.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
 	before := judgeDeliveries(l, accepted, silent{})
 	if before.Verdict != report.Violated {

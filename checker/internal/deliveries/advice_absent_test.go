@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // edit changes a recorded log.
-type edit func(l *model.DeliveryLog)
+type edit func(l *deliverylog.Log)
 
 // replacing changes the text of each statement.
 func replacing(before, after string) edit {
-	return func(l *model.DeliveryLog) {
+	return func(l *deliverylog.Log) {
 		for i := range l.Events {
 			l.Events[i].Detail = strings.Replace(l.Events[i].Detail, before, after, 1)
 		}
@@ -24,16 +24,16 @@ func replacing(before, after string) edit {
 // beginningWith gives each transaction another first statement.
 func beginningWith(statement string) edit { return replacing("BEGIN → BEGIN", statement) }
 
-func dropping(step model.DeliveryStep) edit {
-	return func(l *model.DeliveryLog) {
-		l.Events = slices.DeleteFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == step })
+func dropping(step deliverylog.Step) edit {
+	return func(l *deliverylog.Log) {
+		l.Events = slices.DeleteFunc(l.Events, func(e deliverylog.Event) bool { return e.What == step })
 	}
 }
 
 // committingAtError lets the statements after the server's error run in a second transaction.
-func committingAtError(l *model.DeliveryLog) {
-	failed := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == model.ServerError })
-	l.Events[failed-1].Writes = model.Kept
+func committingAtError(l *deliverylog.Log) {
+	failed := slices.IndexFunc(l.Events, func(e deliverylog.Event) bool { return e.What == deliverylog.ServerError })
+	l.Events[failed-1].Writes = deliverylog.Kept
 	for i := failed; i < len(l.Events); i++ {
 		if l.Events[i].Transaction > 0 {
 			l.Events[i].Transaction++
@@ -42,7 +42,7 @@ func committingAtError(l *model.DeliveryLog) {
 }
 
 // inBatch gives the worker a second message. The log has the statements of a batch under its first message.
-func inBatch(l *model.DeliveryLog) {
+func inBatch(l *deliverylog.Log) {
 	second := l.Events[0]
 	second.Message++
 	l.Events = slices.Insert(l.Events, 1, second)
@@ -62,10 +62,10 @@ func TestRemedyNeedsItsEvidence(t *testing.T) {
 		"a function has checked before":  {"unlocked_row", beginningWith("SELECT is_paid(?) → 1 row: false")},
 		"an inbox is ignored":            {"unlocked_row", beginningWith("INSERT INTO inbox VALUES (?) ON CONFLICT DO NOTHING → INSERT 0 1")},
 
-		"two equal writes without an error": {"retry_without_rollback", dropping(model.ServerError)},
+		"two equal writes without an error": {"retry_without_rollback", dropping(deliverylog.ServerError)},
 		"each copy has its own transaction": {"retry_without_rollback", committingAtError},
 		"the mark is committed first":       {"retry_meets_mark", committingAtError},
-		"an equal insert without an error":  {"retry_meets_mark", dropping(model.ServerError)},
+		"an equal insert without an error":  {"retry_meets_mark", dropping(deliverylog.ServerError)},
 		"the second insert failed, too":     {"retry_meets_mark", replacing("(?) → OK, 0 rows affected", "(?) → error 1021: disk full")},
 		"the writes are those of a batch":   {"retry_without_rollback", inBatch},
 		"the marks are those of a batch":    {"retry_meets_mark", inBatch},

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // recordedAdvice has phrases of the facts and of the remedy for each log in testdata/advice. Those are from runs on real servers.
@@ -52,13 +52,13 @@ func recordedAdvice() map[string][2]string {
 	}
 }
 
-func recordedLog(t *testing.T, name string) *model.DeliveryLog {
+func recordedLog(t *testing.T, name string) *deliverylog.Log {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "advice", name+".txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := model.ParseDeliveryLog(string(text))
+	l, err := deliverylog.Parse(string(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // excuse says when a fact in a delivery log keeps a violation from counting.
 type excuse struct {
-	fact      model.DeliveryStep
+	fact      deliverylog.Step
 	condition func(*messagelog.Facts) bool // must hold, too; nil if the fact is enough
 	covers    violations
 	result    excused
@@ -27,7 +28,7 @@ const (
 	ofEffect    violations = iota // lost or doubled
 	notOfEffect                   // such as stuck
 	notDoubled                    // all but a doubled effect
-	proved                        // see [model.DeliveryLog.CanProve]
+	proved                        // see [deliverylog.Log.CanProve]
 	restsOnWait                   // all that are not proved
 	anyViolation
 )
@@ -43,50 +44,50 @@ const (
 
 // excusesOfMessage cover the violation of one message. Its other guarantees and the other messages are still judged.
 func excusesOfMessage() []excuse {
-	lostRows := func(f *messagelog.Facts) bool { return f.Details[model.ServerLostData] != "" }
+	lostRows := func(f *messagelog.Facts) bool { return f.Details[deliverylog.ServerLostData] != "" }
 	return []excuse{
-		{model.ServerLostData, lostRows, ofEffect, partialPass,
+		{deliverylog.ServerLostData, lostRows, ofEffect, partialPass,
 			"{seen} The server lost committed rows in its crash: is a table UNLOGGED or in memory, or synchronous_commit off?"},
-		{model.ServerLostData, nil, ofEffect, notChecked,
+		{deliverylog.ServerLostData, nil, ofEffect, notChecked,
 			"exactly once across a server crash: the server lost data that it had confirmed, so an effect was {WRONG}; " +
 				"that is its persistence setting, and no bug of the {entry}"},
-		{model.ServerDataUnseen, nil, ofEffect, partialPass,
+		{deliverylog.ServerDataUnseen, nil, ofEffect, partialPass,
 			"{seen} That did not happen when only the connections ended, and the kit cannot read this server's data: " +
 				"is its persistence on?"},
-		{model.SharesMemory, logHas(model.EffectPanics), notOfEffect, notChecked,
+		{deliverylog.SharesMemory, logHas(deliverylog.EffectPanics), notOfEffect, notChecked,
 			"that a message ends after a panic, because the workers share memory that would end with their process"},
-		{model.ManyRefusals, nil, notOfEffect, notChecked, "that a message ends after many refusals, because the code has given it up"},
+		{deliverylog.ManyRefusals, nil, notOfEffect, notChecked, "that a message ends after many refusals, because the code has given it up"},
 	}
 }
 
 // excusesOfRun cover the worst violation of a log. The others may follow from that one.
 func excusesOfRun() []excuse {
 	return []excuse{
-		{model.CommitUnknown, nil, anyViolation, notChecked,
+		{deliverylog.CommitUnknown, nil, anyViolation, notChecked,
 			"a plan in which a slow writer gave up its commit, because the kit cannot tell whether that event exists"},
-		{model.BeyondDeclared, nil, notDoubled, partialPass, "{seen} {detail}"},
-		{model.TimeUnmoved, logHas(model.DataAged), proved, partialPass,
+		{deliverylog.BeyondDeclared, nil, notDoubled, partialPass, "{seen} {detail}"},
+		{deliverylog.TimeUnmoved, logHas(deliverylog.DataAged), proved, partialPass,
 			"an effect was {wrong} on aged data. That proves nothing, because your code reads a time that stayed: {detail}"},
-		{model.LeaseAged, nil, restsOnWait, inconclusive,
+		{deliverylog.LeaseAged, nil, restsOnWait, inconclusive,
 			"{seen} But the kit aged the data instead of waiting for {detail}, which proves no stuck message; " +
 				"use scenarios.Lease in the test"},
-		{model.LeaseUnknown, logHas(model.JobOverdue), restsOnWait, partialPass,
+		{deliverylog.LeaseUnknown, logHas(deliverylog.JobOverdue), restsOnWait, partialPass,
 			"a job was not done after a fault. That proves nothing, because its lease may be longer, and {detail}"},
-		{model.LeaseUnknown, nil, restsOnWait, inconclusive,
+		{deliverylog.LeaseUnknown, nil, restsOnWait, inconclusive,
 			"{seen} But the lease may be longer than the kit has waited, and {detail}, or declare it with HandlerLease"},
-		{model.LeaseLonger, logHas(model.LoopStarted), restsOnWait, inconclusive,
+		{deliverylog.LeaseLonger, logHas(deliverylog.LoopStarted), restsOnWait, inconclusive,
 			"{seen} But the message ended once the data was {detail} older, so a claim outlasts the recovery time; " +
 				"use scenarios.Lease in the test, or raise RecoversWithin"},
-		{model.LeaseLonger, nil, restsOnWait, inconclusive,
+		{deliverylog.LeaseLonger, nil, restsOnWait, inconclusive,
 			"{seen} But it handled the message after {detail}, so its lease is longer than the test assumes; " +
 				"use scenarios.Lease for it in the test, or tell the kit with the option scenarios.HandlerLease"},
-		{model.EndedInRerun, nil, restsOnWait, inconclusive,
+		{deliverylog.EndedInRerun, nil, restsOnWait, inconclusive,
 			"{seen} But the same plan passed after that, so this machine may be too busy for a deadline in the handler; " +
 				"run fewer tests at once, for example with go test -p 1"},
 	}
 }
 
-func logHas(step model.DeliveryStep) func(*messagelog.Facts) bool {
+func logHas(step deliverylog.Step) func(*messagelog.Facts) bool {
 	return func(f *messagelog.Facts) bool { return f.Has(step) }
 }
 

@@ -1,10 +1,10 @@
 package deliveries
 
-import "github.com/effectonce/effectonce/model"
+import "github.com/effectonce/effectonce/model/deliverylog"
 
 // Excuse is one row of the tables of excuses.
 type Excuse struct {
-	Fact model.DeliveryStep
+	Fact deliverylog.Step
 	Text string
 }
 

@@ -7,12 +7,13 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Many decisions of the judge have their own list of faults, and the lists differ on purpose. Each case here plays one log with
 // each fault of one list, so a fault that drops out of that list fails a test. The same log without the fault must end differently.
 
-type faults = []model.DeliveryStep
+type faults = []deliverylog.Step
 
 // Parts of logs for [logWithFault]. Deliveries 1 and 2 are those of message 1, and each has its own worker.
 const (
@@ -31,17 +32,17 @@ const (
 )
 
 // logWithFault fills in <fault>, and the <reply> of the request that it hits.
-func logWithFault(t *testing.T, events string, fault model.DeliveryStep) *model.DeliveryLog {
+func logWithFault(t *testing.T, events string, fault deliverylog.Step) *deliverylog.Log {
 	t.Helper()
 	reply := model.NoReply
-	if fault == model.ServerError {
+	if fault == deliverylog.ServerError {
 		reply = "error OOM"
 	}
 	events = strings.NewReplacer("<fault>", string(fault), "<reply>", reply).Replace(events)
 	return untimedLog(t, strings.TrimSuffix(events, "; "))
 }
 
-func logWithoutFault(t *testing.T, events string, fault model.DeliveryStep) *model.DeliveryLog {
+func logWithoutFault(t *testing.T, events string, fault deliverylog.Step) *deliverylog.Log {
 	t.Helper()
 	isFault := func(event string) bool { return strings.Contains(event, "<fault>") }
 	rest := slices.DeleteFunc(strings.Split(events, "; "), isFault)
@@ -56,7 +57,7 @@ func TestEachFaultDecidesVerdict(t *testing.T) {
 		losesSave     = byFirst + `statement "SET k ? → no reply"; ` + byFirst + "request-lost; "
 		otherOfBatch  = "m2 delivery=1 w1 "
 	)
-	ofRequest := faults{model.LostRequest, model.LostReply, model.ServerError}
+	ofRequest := faults{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError}
 	for _, c := range []struct {
 		name          string
 		faults        faults
@@ -84,12 +85,12 @@ func TestEachFaultDecidesVerdict(t *testing.T) {
 			ruleForgiven, ruleDoubled,
 		},
 		{
-			"accepted repeat after a broken save", faults{model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError},
+			"accepted repeat after a broken save", faults{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError},
 			firstWorks + saveBreaks + firstAcks + secondRedoes + acceptsRepeat,
 			rulePass, ruleDoubled,
 		},
 		{
-			"accepted repeat after later work has failed", faults{model.EffectFails, model.EffectPanics},
+			"accepted repeat after later work has failed", faults{deliverylog.EffectFails, deliverylog.EffectPanics},
 			firstWorks + firstMeets + firstFails + secondRedoes + acceptsRepeat,
 			rulePass, ruleDoubled,
 		},
@@ -115,7 +116,7 @@ func TestEachFaultDecidesVerdict(t *testing.T) {
 }
 
 func TestEachBrokenRequestIsStoreError(t *testing.T) {
-	for _, fault := range (faults{model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError}) {
+	for _, fault := range (faults{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError}) {
 		got := checker.CausesIn(logWithFault(t, firstWorks+saveBreaks+firstFails, fault))
 		if !slices.Equal(got, []model.Cause{model.StoreError}) {
 			t.Errorf("%s: got the causes %v, want only %v", fault, got, model.StoreError)
@@ -134,7 +135,7 @@ func TestEachFaultShapesFailureText(t *testing.T) {
 		renews     = firstBegins + byFirst + "renews-claims; " + byFirst + `statement "SET k ? NX → OK"; ` + byFirst + "stands-before-effect; "
 		goesOn     = byFirst + "continues; " + byFirst + "effect; " + firstAcks
 	)
-	ofRequest := faults{model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError}
+	ofRequest := faults{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError}
 	for _, c := range []struct {
 		name    string
 		faults  faults
@@ -148,12 +149,12 @@ func TestEachFaultShapesFailureText(t *testing.T) {
 			adds:   "Look at shop/a.go:7",
 		},
 		{
-			name: "ignored error", faults: faults{model.EffectFails, model.NetworkBroken, model.ContextEnded},
+			name: "ignored error", faults: faults{deliverylog.EffectFails, deliverylog.NetworkBroken, deliverylog.ContextEnded},
 			events: firstBegins + firstMeets + firstAcks,
 			adds:   "met an error, and returned nil",
 		},
 		{
-			name: "ignored panic", faults: faults{model.EffectPanics},
+			name: "ignored panic", faults: faults{deliverylog.EffectPanics},
 			events: firstBegins + firstMeets + firstAcks,
 			adds:   "recovered from the panic",
 		},
@@ -163,40 +164,40 @@ func TestEachFaultShapesFailureText(t *testing.T) {
 			adds:   "> 1 ms",
 		},
 		{
-			name: "server error is told in words", faults: faults{model.ServerError},
+			name: "server error is told in words", faults: faults{deliverylog.ServerError},
 			events: firstBegins + saveBreaks + firstAcks,
 			adds:   "the server fails the request",
 		},
 		{
 			name: "failure before the commit",
 			faults: faults{
-				model.EffectFails, model.HandlerError, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply, model.NetworkBroken,
+				deliverylog.EffectFails, deliverylog.HandlerError, deliverylog.EffectPanics, deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.NetworkBroken,
 			},
 			events: read + firstMeets + passed,
 			adds:   "which had failed",
 		},
 		{
-			name: "failure after the commit", faults: faults{model.EffectFails, model.HandlerError, model.ServerError, model.LostRequest},
+			name: "failure after the commit", faults: faults{deliverylog.EffectFails, deliverylog.HandlerError, deliverylog.ServerError, deliverylog.LostRequest},
 			events: read + loopCommits + firstMeets + loopPassed,
 			adds:   "and then it failed",
 		},
 		{
-			name: "rebalance is not the cause", faults: faults{model.ServerError, model.NetworkBroken, model.EffectPanics},
+			name: "rebalance is not the cause", faults: faults{deliverylog.ServerError, deliverylog.NetworkBroken, deliverylog.EffectPanics},
 			events:  read + rebalances + firstMeets + passed,
 			removes: "When a partition is revoked",
 		},
 		{
-			name: "shutdown is not the cause", faults: faults{model.EffectFails, model.ServerError},
+			name: "shutdown is not the cause", faults: faults{deliverylog.EffectFails, deliverylog.ServerError},
 			events:  firstWorks + firstMeets + byFirst + "context-ended; " + firstAcks + secondRedoes,
 			removes: "nothing was written after the first effect",
 		},
 		{
-			name: "retry in the same transaction", faults: faults{model.ServerError, model.EffectFails, model.EffectPanics, model.HandlerError},
+			name: "retry in the same transaction", faults: faults{deliverylog.ServerError, deliverylog.EffectFails, deliverylog.EffectPanics, deliverylog.HandlerError},
 			events: firstBegins + inserts + firstMeets + inserts + commits + firstAcks + surplus,
 			adds:   "was sent again in the same transaction",
 		},
 		{
-			name: "heartbeat stops", faults: faults{model.ServerError},
+			name: "heartbeat stops", faults: faults{deliverylog.ServerError},
 			events: renews + byFirst + `statement "PEXPIRE k ? → <reply>"; ` + firstMeets + secondRedoes + goesOn,
 			adds:   "One renewal failed",
 		},
@@ -217,7 +218,7 @@ func TestEachFaultShapesFailureText(t *testing.T) {
 }
 
 // failureText returns the failure in one line, so that a phrase is found wherever the text wraps.
-func failureText(t *testing.T, l *model.DeliveryLog) string {
+func failureText(t *testing.T, l *deliverylog.Log) string {
 	t.Helper()
 	r := checker.JudgeDeliveries(l)
 	if r.Verdict != checker.Violated {

@@ -9,13 +9,14 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file judges handlers. A handler has no record that the kit could read, so only the outcome counts: what the handler
 // returned for a message, and how often the message had its effect. Each guarantee has one function.
 
 // JudgeDeliveries judges what a handler did with its messages.
-func JudgeDeliveries(l *model.DeliveryLog, explainer Explainer) report.Report {
+func JudgeDeliveries(l *deliverylog.Log, explainer Explainer) report.Report {
 	return judgeDeliveries(l, messagelog.AcceptedIn(l), explainer)
 }
 
@@ -25,7 +26,7 @@ type judgement struct {
 	explainer Explainer
 }
 
-func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk, explainer Explainer) report.Report {
+func judgeDeliveries(l *deliverylog.Log, accepted []model.Risk, explainer Explainer) report.Report {
 	r := judgement{explainer: explainer, Report: report.Report{
 		Schema: report.Schema, Store: l.Handler, Scenario: "handler", Seed: l.Seed, Verdict: report.Pass, Reached: map[string]int{},
 		Counts: report.Counts{Plans: 1, Operations: 0},
@@ -38,7 +39,7 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk, explainer Expl
 	loop, violated := newLoopJudge(l, all), func(m *messagelog.Message) *Violation { return violated(m, l) }
 	if l.OfLoop() {
 		r.Scenario, violated = "loop", loop.violated
-	} else if l.Has(model.InLoop) {
+	} else if l.Has(deliverylog.InLoop) {
 		r.Scenario = "loop"
 	}
 	var worst *Violation
@@ -62,13 +63,13 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk, explainer Expl
 				continue
 			}
 		}
-		unclear, isUnclear := m.Last(model.EndsUnclear)
+		unclear, isUnclear := m.Last(deliverylog.EndsUnclear)
 		switch {
 		case found == nil && m.IsOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
 			r.Verdict = report.Inconclusive
 		case found == nil && (l.OfLoop() || m.InLoop) && m.Aside && m.Half && m.Result != nil:
-			r.setDoubt(report.NoteKind(model.MessageAside), fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail))
+			r.setDoubt(report.NoteKind(deliverylog.MessageAside), fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail))
 		case found == nil:
 		case isUnclear:
 			r.Limit = explainer.UnclearPlace(l, unclear.Detail)
@@ -84,7 +85,7 @@ func judgeDeliveries(l *model.DeliveryLog, accepted []model.Risk, explainer Expl
 }
 
 // count counts a message. Forgiven repeats do not count as more effects: [report.Counts.Unavoidable] has them.
-func (r *judgement) count(l *model.DeliveryLog, m *messagelog.Message) {
+func (r *judgement) count(l *deliverylog.Log, m *messagelog.Message) {
 	repeats, forgiven := m.Repeats(l.Lease)
 	wrong := len(repeats)
 	switch { // the data does not tell how often the effect was repeated
@@ -93,7 +94,7 @@ func (r *judgement) count(l *model.DeliveryLog, m *messagelog.Message) {
 	case m.HasSurplus():
 		forgiven = max(forgiven, 1)
 	}
-	if m.Facts.Has(model.MayRepeat) || m.Facts.Has(model.ServerLostData) {
+	if m.Facts.Has(deliverylog.MayRepeat) || m.Facts.Has(deliverylog.ServerLostData) {
 		wrong, forgiven = 0, wrong+forgiven
 	}
 	r.Counts.Keys++
@@ -102,7 +103,7 @@ func (r *judgement) count(l *model.DeliveryLog, m *messagelog.Message) {
 	if m.Forgotten != messagelog.Never {
 		r.Counts.LateRepeated += forgiven
 	}
-	if m.Facts.Has(model.MaySkip) && !m.HadEffect() && !m.Aside {
+	if m.Facts.Has(deliverylog.MaySkip) && !m.HadEffect() && !m.Aside {
 		r.Counts.Dropped++
 	}
 	switch {
@@ -118,7 +119,7 @@ func (r *judgement) count(l *model.DeliveryLog, m *messagelog.Message) {
 }
 
 // violated returns the reason why the outcome of a message is wrong; nil: it is right.
-func violated(m *messagelog.Message, l *model.DeliveryLog) *Violation {
+func violated(m *messagelog.Message, l *deliverylog.Log) *Violation {
 	return cmp.Or(atMostOneEffect(m, l), noLostEffect(m, l), everyCallReturns(m, l), everyMessageEnds(m, l), resultIsThatOfWork(m, l),
 		finishedIsAcknowledged(m, l))
 }
@@ -133,8 +134,8 @@ func (r *judgement) fail(f *Violation, operation int) {
 	r.Verdict, r.History, r.Reasons = report.Violated, f.Log.Print(), []report.Reason{reason}
 }
 
-func atMostOneEffect(m *messagelog.Message, l *model.DeliveryLog) *Violation {
-	if m.Facts.Has(model.MayRepeat) || m.RepeatIsExcused {
+func atMostOneEffect(m *messagelog.Message, l *deliverylog.Log) *Violation {
+	if m.Facts.Has(deliverylog.MayRepeat) || m.RepeatIsExcused {
 		return nil
 	}
 	if m.HasSurplus() && m.Forgotten == messagelog.Never {
@@ -152,7 +153,7 @@ func atMostOneEffect(m *messagelog.Message, l *model.DeliveryLog) *Violation {
 	return found
 }
 
-func noLostEffect(m *messagelog.Message, l *model.DeliveryLog) *Violation {
+func noLostEffect(m *messagelog.Message, l *deliverylog.Log) *Violation {
 	by, name := acknowledgedTooEarly(m)
 	if by == nil || m.MayBeLost || m.Aside && (m.Disturbed && !m.Half || m.InLoop) {
 		return nil
@@ -189,14 +190,14 @@ func acknowledgedTooEarly(m *messagelog.Message) (by *messagelog.Delivery, name 
 	return nil, ""
 }
 
-func everyCallReturns(m *messagelog.Message, l *model.DeliveryLog) *Violation {
+func everyCallReturns(m *messagelog.Message, l *deliverylog.Log) *Violation {
 	if !m.Hangs {
 		return nil
 	}
 	return violates(m, l, model.EveryCallReturns, "HANGS", Hang)
 }
 
-func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *Violation {
+func everyMessageEnds(m *messagelog.Message, l *deliverylog.Log) *Violation {
 	switch {
 	case !m.GivenUp, m.MayBeStuck, isRefusedForKey(m):
 		return nil
@@ -207,7 +208,7 @@ func everyMessageEnds(m *messagelog.Message, l *model.DeliveryLog) *Violation {
 }
 
 // finishedIsAcknowledged is for a broker that holds each message until its own acknowledgement comes.
-func finishedIsAcknowledged(m *messagelog.Message, l *model.DeliveryLog) *Violation {
+func finishedIsAcknowledged(m *messagelog.Message, l *deliverylog.Log) *Violation {
 	if m.Unacknowledged == "" || m.MayBeStuck {
 		return nil
 	}
@@ -236,6 +237,6 @@ func wrongDelivery(m *messagelog.Message, lease time.Duration) (last int) {
 
 // ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries
 // took longer than their leases, and they took up to this delay longer than the plan asked for.
-func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
+func ExcusedByDelay(l *deliverylog.Log, delay time.Duration) bool {
 	return messagelog.ExcusedByDelay(l, delay)
 }

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // longLog repeats the steps of one message, in which # stands for its number.
-func longLog(b *testing.B, first, each string, messages int) *model.DeliveryLog {
+func longLog(b *testing.B, first, each string, messages int) *deliverylog.Log {
 	var text strings.Builder
 	text.WriteString("effectonce deliveries 1\nhandler \"h\"\nscene \"s\"\nadvice \"\"\nseed 1\nlease 1h\n")
 	lines := 0
@@ -25,7 +25,7 @@ func longLog(b *testing.B, first, each string, messages int) *model.DeliveryLog 
 	for k := 1; k <= messages; k++ {
 		add(strings.ReplaceAll(each, "#", strconv.Itoa(k)))
 	}
-	l, err := model.ParseDeliveryLog(fmt.Sprintf("%send %d\n", text.String(), lines))
+	l, err := deliverylog.Parse(fmt.Sprintf("%send %d\n", text.String(), lines))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func BenchmarkJudgeDeliveries(b *testing.B) {
 	worker, message, same := stepsBy("m0 delivery=0 w1"), stepsBy("m# delivery=0 w1"), stepsBy("m1 delivery=# w1")
 	const insert = `statement connection=# transaction=# "INSERT INTO t → OK, 1 row"`
 	loop, relay := worker("loop-started", "keeps-order"), worker("relay-tested", "keeps-order")
-	read, commit := message("published 0/#")+first("delivered"), message(string(model.OffsetCommitted)+" 0/#")
+	read, commit := message("published 0/#")+first("delivered"), message(string(deliverylog.OffsetCommitted)+" 0/#")
 	written := first("delivered", insert, "event-committed")
 	for _, c := range []struct {
 		name, first, each string
@@ -64,7 +64,7 @@ func BenchmarkJudgeDeliveries(b *testing.B) {
 		{"loop/stops", loop + worker("stops-cleanly", "may-repeat"), read + first("effect", "context-ended") +
 			worker("loop-returned", "loop-started") + second("delivered", "effect") + commit, checker.Violated},
 		{"relay/pass", relay, written + message("ends-published 0/#"), checker.Pass},
-		{"relay/lost", relay, written + message(string(model.LoopStalled)), checker.Violated},
+		{"relay/lost", relay, written + message(string(deliverylog.LoopStalled)), checker.Violated},
 	} {
 		for _, messages := range []int{10_000, 100_000} {
 			b.Run(fmt.Sprint(c.name, "/", messages), func(b *testing.B) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // judged judges a log. events are lines of its text, separated by "; ". The words "1 at 5ms" stand
@@ -23,7 +23,7 @@ func judged(t *testing.T, lease, events string) checker.Report {
 		_, what, _ := strings.Cut(line, at+" ")
 		lines[i] = fmt.Sprintf("%s m1 delivery=%d w%d %s", at, delivery, delivery, what)
 	}
-	l, err := model.ParseDeliveryLog(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease %s\n%s\nend %d\n", lease, strings.Join(lines, "\n"), len(lines)))
+	l, err := deliverylog.Parse(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease %s\n%s\nend %d\n", lease, strings.Join(lines, "\n"), len(lines)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file reads the log of a consume loop. A loop returns nothing for a single message, so the committed offset counts: a message
@@ -18,7 +19,7 @@ type loopJudge struct {
 	killed       time.Duration
 }
 
-func newLoopJudge(l *model.DeliveryLog, all []*messagelog.Message) *loopJudge {
+func newLoopJudge(l *deliverylog.Log, all []*messagelog.Message) *loopJudge {
 	j := &loopJudge{Loop: messagelog.LoopOf(l, all)}
 	j.onlyShutdown, j.killed = j.isOnlyShutdown()
 	return j
@@ -40,22 +41,22 @@ func (j *loopJudge) violates(m *messagelog.Message, id model.InvariantID, wrong 
 	return found
 }
 
-func (j *loopJudge) keepsOwnOffsets() bool { return !j.Acks && j.Facts.Has(model.NeverCommits) }
+func (j *loopJudge) keepsOwnOffsets() bool { return !j.Acks && j.Facts.Has(deliverylog.NeverCommits) }
 
 // lacksEffect reports whether the loop still owes the message an effect.
 func lacksEffect(m *messagelog.Message) bool {
 	_, lacksNamedOne := m.MissingEffect()
 	lacksOne := !m.HadEffect() || lacksNamedOne || m.HasHalfResult() || m.HasShortResult()
-	return m.Has(model.Published) && lacksOne && !m.Aside && !m.Has(model.NeverWorks)
+	return m.Has(deliverylog.Published) && lacksOne && !m.Aside && !m.Has(deliverylog.NeverWorks)
 }
 
 // maySkip reports whether the team accepts that the loop has dropped the message: it failed more than once, or an outage began before
 // the loop had passed it.
 func (j *loopJudge) maySkip(m *messagelog.Message) bool {
-	failures := m.Count(model.EffectFails, model.EffectPanics, model.ServerError, model.LostRequest, model.LostReply)
-	passed, isPassed := m.Last(model.OffsetCommitted)
+	failures := m.Count(deliverylog.EffectFails, deliverylog.EffectPanics, deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply)
+	passed, isPassed := m.Last(deliverylog.OffsetCommitted)
 	metOutage := j.Facts.FirstOutage != messagelog.Never && (!isPassed || j.Facts.FirstOutage <= passed.At)
-	return j.Facts.Has(model.MaySkip) && (failures > 1 || m.Has(model.EndsDropped) && failures > 0 || metOutage)
+	return j.Facts.Has(deliverylog.MaySkip) && (failures > 1 || m.Has(deliverylog.EndsDropped) && failures > 0 || metOutage)
 }
 
 // isOnlyShutdown reports whether nothing went wrong but that a consumer was asked to end. The kit fails no effect of such a consumer,
@@ -65,21 +66,21 @@ func (j *loopJudge) isOnlyShutdown() (is bool, killed time.Duration) {
 	killed = messagelog.Never
 	for _, e := range j.Log.Events {
 		switch {
-		case e.What == model.ContextEnded:
+		case e.What == deliverylog.ContextEnded:
 			some, asked[e.Worker] = some || e.Message > 0, true
-		case e.What == model.LoopStarted:
+		case e.What == deliverylog.LoopStarted:
 			asked[e.Worker] = false
-		case e.What == model.WorkerCrashed && asked[e.Worker]:
+		case e.What == deliverylog.WorkerCrashed && asked[e.Worker]:
 			killed = min(killed, e.At)
-		case e.What == model.NeverWorks, e.What == model.EffectFails && !asked[e.Worker]:
+		case e.What == deliverylog.NeverWorks, e.What == deliverylog.EffectFails && !asked[e.Worker]:
 			return false, killed
 		}
 	}
-	return some && !j.IsBroken(model.ContextEnded), killed
+	return some && !j.IsBroken(deliverylog.ContextEnded), killed
 }
 
 // metOnlyShutdown ignores a kill after the loop had finished the message.
 func (j *loopJudge) metOnlyShutdown(m *messagelog.Message) bool {
-	commit, isCommitted := m.Last(model.OffsetCommitted)
+	commit, isCommitted := m.Last(deliverylog.OffsetCommitted)
 	return j.onlyShutdown && (j.killed == messagelog.Never || isCommitted && commit.At < j.killed)
 }

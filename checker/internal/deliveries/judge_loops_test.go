@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // judgedLoop judges the log of a loop. Each line of events lacks only its time.
@@ -17,13 +17,13 @@ func judgedLoop(t *testing.T, events string) checker.Report {
 }
 
 // untimedLog parses events as [judgedLoop] takes them.
-func untimedLog(t *testing.T, events string) *model.DeliveryLog {
+func untimedLog(t *testing.T, events string) *deliverylog.Log {
 	t.Helper()
 	lines := strings.Split(events, "; ")
 	for i, line := range lines {
 		lines[i] = fmt.Sprintf("%v %s", time.Duration(i)*time.Millisecond, line)
 	}
-	l, err := model.ParseDeliveryLog(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease 500ms\n%s\nend %d\n", strings.Join(lines, "\n"), len(lines)))
+	l, err := deliverylog.Parse(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease 500ms\n%s\nend %d\n", strings.Join(lines, "\n"), len(lines)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestAckLoopsAreExplained(t *testing.T) {
 }
 
 func TestFailureSpeaksWordsOfBroker(t *testing.T) {
-	words := model.BrokerWords{AfterFailure: "Call Nack with requeue.", SessionOver: "its channel is closed"}.Event()
+	words := deliverylog.BrokerWords{AfterFailure: "Call Nack with requeue.", SessionOver: "its channel is closed"}.Event()
 	r := judgedLoop(t, twoMessages+secondIsOK+`m1 delivery=1 w1 delivered; m1 delivery=1 w1 effect-fails; m1 delivery=0 w1 offset-committed 0/2; m0 delivery=0 w1 session-over; `+
 		endsPassed+fmt.Sprintf(`; m0 delivery=0 w0 acks-messages; m0 delivery=0 w0 %s %q`, words.What, words.Detail))
 	if text := r.Explain(); !strings.Contains(r.Reasons[0].Advice, "Call Nack with requeue.") || !strings.Contains(text, "its channel is closed") {

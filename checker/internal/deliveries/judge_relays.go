@@ -7,32 +7,33 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file judges an outbox relay. It compares what the writers have committed with what the broker holds in the end.
 
 type relayJudge struct {
 	events []*messagelog.OutboxEvent
-	log    *model.DeliveryLog
+	log    *deliverylog.Log
 	tails  map[stream][]streamTail // nil if the test does not check the order
 }
 
-func newRelayJudge(l *model.DeliveryLog) relayJudge {
+func newRelayJudge(l *deliverylog.Log) relayJudge {
 	j := relayJudge{events: messagelog.OutboxEventsOf(l), log: l}
-	if l.Has(model.KeepsOrder) {
+	if l.Has(deliverylog.KeepsOrder) {
 		j.tails = tailsOf(j.events)
 	}
 	return j
 }
 
 // judgeRelay fills in a report. Violations that rest on the recovery time come last.
-func (r *judgement) judgeRelay(l *model.DeliveryLog) {
+func (r *judgement) judgeRelay(l *deliverylog.Log) {
 	j := newRelayJudge(l)
 	r.Scenario = "relay"
 	for _, e := range j.events {
 		r.Counts.Keys++
 		r.Counts.Operations += len(e.Copies)
-		if len(e.Copies) == 0 && e.Has(model.MessageAside) {
+		if len(e.Copies) == 0 && e.Has(deliverylog.MessageAside) {
 			r.Effects.None++
 		}
 		for i := range e.Copies {
@@ -62,7 +63,7 @@ func (j relayJudge) violates(e *messagelog.OutboxEvent, id model.InvariantID, wr
 }
 
 func (j relayJudge) onlyCommittedIsPublished(e *messagelog.OutboxEvent) *Violation {
-	if len(e.Copies) == 0 || e.Has(model.EventCommitted) {
+	if len(e.Copies) == 0 || e.Has(deliverylog.EventCommitted) {
 		return nil
 	}
 	return j.violates(e, model.NoPhantomEvent, "PHANTOM", PhantomEvent)
@@ -100,7 +101,7 @@ func tailsOf(events []*messagelog.OutboxEvent) map[stream][]streamTail {
 		for _, c := range e.Copies {
 			in := stream{e.Key, c.Detail}
 			first := e.FirstIn(c.Detail)
-			tail := streamTail{line: e.Lines[model.Delivered], partition: first.Partition, leastOffset: first.Offset}
+			tail := streamTail{line: e.Lines[deliverylog.Delivered], partition: first.Partition, leastOffset: first.Offset}
 			byStream[in] = append(byStream[in], tail)
 		}
 	}
@@ -120,7 +121,7 @@ func (j relayJudge) isOvertaken(e *messagelog.OutboxEvent) bool {
 	return slices.ContainsFunc(e.Copies, func(c messagelog.Publication) bool {
 		tails := j.tails[stream{e.Key, c.Detail}]
 		first := e.FirstIn(c.Detail)
-		at := sort.Search(len(tails), func(i int) bool { return tails[i].line >= e.Lines[model.EventCommitted] })
+		at := sort.Search(len(tails), func(i int) bool { return tails[i].line >= e.Lines[deliverylog.EventCommitted] })
 		if at == len(tails) {
 			return false
 		}
@@ -134,7 +135,7 @@ func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *Violation {
 		return nil
 	}
 	for _, later := range j.events {
-		if later.Key != e.Key || later.Lines[model.Delivered] < e.Lines[model.EventCommitted] {
+		if later.Key != e.Key || later.Lines[deliverylog.Delivered] < e.Lines[deliverylog.EventCommitted] {
 			continue
 		}
 		for _, c := range e.Copies {
@@ -160,7 +161,7 @@ func (j relayJudge) keyOrderIsKept(e *messagelog.OutboxEvent) *Violation {
 }
 
 func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *Violation {
-	if !e.Has(model.LoopStalled) || len(e.Copies) > 0 {
+	if !e.Has(deliverylog.LoopStalled) || len(e.Copies) > 0 {
 		return nil
 	}
 	wrong := "MISSING"
@@ -171,14 +172,14 @@ func (j relayJudge) committedIsPublished(e *messagelog.OutboxEvent) *Violation {
 }
 
 func (j relayJudge) relayGoesOn(e *messagelog.OutboxEvent) *Violation {
-	if !e.Has(model.LoopStalled) {
+	if !e.Has(deliverylog.LoopStalled) {
 		return nil
 	}
 	return j.violates(e, model.EveryMessageEnds, "STUCK", StalledRelay)
 }
 
 func (j relayJudge) publishingEnds(e *messagelog.OutboxEvent) *Violation {
-	if !e.Has(model.PublishedOnAndOn) {
+	if !e.Has(deliverylog.PublishedOnAndOn) {
 		return nil
 	}
 	return j.violates(e, model.EveryMessageEnds, "NEVER ENDS", EndlessPublish)

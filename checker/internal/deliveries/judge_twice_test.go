@@ -18,6 +18,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func TestJudgingChangesNoLog(t *testing.T) {
@@ -70,7 +71,7 @@ func (r kindRecorder) Explain(v *deliveries.Violation) deliveries.Explanation {
 	return deliveries.Explanation{}
 }
 
-func judgeTwice(t rapid.TB, l *model.DeliveryLog) {
+func judgeTwice(t rapid.TB, l *deliverylog.Log) {
 	t.Helper()
 	untouched := cloneLog(l)
 	var rounds [2]findings
@@ -86,7 +87,7 @@ func judgeTwice(t rapid.TB, l *model.DeliveryLog) {
 }
 
 // cloneLog makes a deep copy, because an event holds only values.
-func cloneLog(l *model.DeliveryLog) *model.DeliveryLog {
+func cloneLog(l *deliverylog.Log) *deliverylog.Log {
 	clone := *l
 	clone.Events = slices.Clone(l.Events)
 	return &clone
@@ -103,7 +104,7 @@ type findings struct {
 	Risk, Cell           model.Risk
 }
 
-func findingsOf(l *model.DeliveryLog) findings {
+func findingsOf(l *deliverylog.Log) findings {
 	var f findings
 	f.Report = checker.JudgeDeliveries(l)
 	f.Explained = f.Report.Explain()
@@ -188,8 +189,8 @@ func shortLogs() []string {
 
 // logGenerator edits recorded and short logs.
 type logGenerator struct {
-	bases []*model.DeliveryLog
-	steps []model.DeliveryStep
+	bases []*deliverylog.Log
+	steps []deliverylog.Step
 }
 
 func newLogGenerator(t *testing.T) logGenerator {
@@ -204,7 +205,7 @@ func newLogGenerator(t *testing.T) logGenerator {
 }
 
 // declaredSteps reads the source of package model, because that exports no list of its steps.
-func declaredSteps(t *testing.T) (steps []model.DeliveryStep) {
+func declaredSteps(t *testing.T) (steps []deliverylog.Step) {
 	files, _ := filepath.Glob("../../../model/*.go") // the pattern is well-formed
 	declaration := regexp.MustCompile(`DeliveryStep = "(.+?)"`)
 	for _, file := range files {
@@ -213,7 +214,7 @@ func declaredSteps(t *testing.T) (steps []model.DeliveryStep) {
 			t.Fatal(err)
 		}
 		for _, match := range declaration.FindAllSubmatch(source, -1) {
-			steps = append(steps, model.DeliveryStep(match[1]))
+			steps = append(steps, deliverylog.Step(match[1]))
 		}
 	}
 	if len(steps) == 0 {
@@ -223,12 +224,12 @@ func declaredSteps(t *testing.T) (steps []model.DeliveryStep) {
 }
 
 // build returns a valid log. edits has one seed for each edit.
-func (g logGenerator) build(base int, edits []uint64) *model.DeliveryLog {
+func (g logGenerator) build(base int, edits []uint64) *deliverylog.Log {
 	l := g.bases[base%len(g.bases)]
 	for _, seed := range edits {
 		edited := cloneLog(l)
 		g.edit(edited, rand.New(rand.NewPCG(seed, 11)))
-		parsed, err := model.ParseDeliveryLog(edited.Print()) // the parser refuses more than Validate does
+		parsed, err := deliverylog.Parse(edited.Print()) // the parser refuses more than Validate does
 		if err == nil && len(parsed.Events) > 0 {
 			l = parsed
 		}
@@ -237,10 +238,10 @@ func (g logGenerator) build(base int, edits []uint64) *model.DeliveryLog {
 }
 
 // edit removes an event, or adds one to the same delivery.
-func (g logGenerator) edit(l *model.DeliveryLog, rnd *rand.Rand) {
+func (g logGenerator) edit(l *deliverylog.Log, rnd *rand.Rand) {
 	at := rnd.IntN(len(l.Events))
 	near := l.Events[at]
-	added := model.DeliveryEvent{At: near.At, Message: near.Message, Delivery: near.Delivery, Worker: near.Worker}
+	added := deliverylog.Event{At: near.At, Message: near.Message, Delivery: near.Delivery, Worker: near.Worker}
 	switch rnd.IntN(8) {
 	case 0:
 		l.Events = slices.Delete(l.Events, at, at+1)
@@ -249,11 +250,11 @@ func (g logGenerator) edit(l *model.DeliveryLog, rnd *rand.Rand) {
 		added.What = oneOf(rnd, deliveries.Excuses()...).Fact
 		added.Detail = oneOf(rnd, "", "5m")
 	case 2:
-		added.What = model.RiskAccepted
+		added.What = deliverylog.RiskAccepted
 		cell := oneOf(rnd, model.Doubled, model.Lost, model.Stuck).After(oneOf(rnd, model.Causes()...))
 		added.Detail = string(oneOf(rnd, cell, cell, model.LateWorker, model.CrashRepeatsEffect, model.QueueLosesJob("*")))
 	case 3:
-		added.What = model.TimePasses
+		added.What = deliverylog.TimePasses
 		for i := at + 1; i < len(l.Events); i++ {
 			l.Events[i].At += l.Lease + time.Millisecond
 		}
@@ -262,7 +263,7 @@ func (g logGenerator) edit(l *model.DeliveryLog, rnd *rand.Rand) {
 		added.What = donor.What
 		added.Detail = donor.Detail
 	case 5:
-		added.What = oneOf(rnd, model.WorkerCrashed, model.ContextEnded, model.LostReply, model.LostRequest, model.EffectFails)
+		added.What = oneOf(rnd, deliverylog.WorkerCrashed, deliverylog.ContextEnded, deliverylog.LostReply, deliverylog.LostRequest, deliverylog.EffectFails)
 	default:
 		added.What = oneOf(rnd, g.steps...)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // guarantees are what a consume loop owes each message. A function returns nil if its guarantee holds. A report names the first
@@ -26,10 +27,10 @@ func (j *loopJudge) effectIsNotRepeated(m *messagelog.Message) *Violation {
 }
 
 func (j *loopJudge) orderlyStopRepeatsNothing(m *messagelog.Message) *Violation {
-	if !j.Facts.Has(model.StopsCleanly) || !j.repeatsAcrossStop(m) {
+	if !j.Facts.Has(deliverylog.StopsCleanly) || !j.repeatsAcrossStop(m) {
 		return nil
 	}
-	if m.Count(model.Published) > 1 {
+	if m.Count(deliverylog.Published) > 1 {
 		return nil // each copy may have had its effect
 	}
 	if !j.onlyShutdown || j.killed != messagelog.Never {
@@ -60,19 +61,19 @@ func (j *loopJudge) repeatsAcrossStop(m *messagelog.Message) bool {
 // deadLetterIsWrittenOnce blames the dead letters on a missing commit only if nothing else explains them: each published copy may
 // become a dead letter, and a message that ends in the other topic was committed.
 func (j *loopJudge) deadLetterIsWrittenOnce(m *messagelog.Message) *Violation {
-	if !m.Has(model.EndsRepeated) || m.Count(model.Published) > 1 || m.Has(model.EndsElsewhere) {
+	if !m.Has(deliverylog.EndsRepeated) || m.Count(deliverylog.Published) > 1 || m.Has(deliverylog.EndsElsewhere) {
 		return nil
 	}
 	failures := 0
 	for _, e := range m.OfLoop {
-		if e.What == model.OffsetCommitted {
+		if e.What == deliverylog.OffsetCommitted {
 			break
 		}
-		if e.What == model.EffectFails {
+		if e.What == deliverylog.EffectFails {
 			failures++
 		}
 	}
-	if failures < model.ManyCopies || j.IsBroken() {
+	if failures < deliverylog.ManyCopies || j.IsBroken() {
 		return nil
 	}
 	return j.violates(m, model.EveryMessageEnds, "NEVER ENDS", RepeatedDeadLetter)
@@ -80,20 +81,20 @@ func (j *loopJudge) deadLetterIsWrittenOnce(m *messagelog.Message) *Violation {
 
 // workIsAcknowledged holds for single acks only. A loop with offsets may keep them in its database.
 func (j *loopJudge) workIsAcknowledged(m *messagelog.Message) *Violation {
-	if !m.HadEffect() || !j.Acks || !j.Facts.Has(model.NeverCommits) {
+	if !m.HadEffect() || !j.Acks || !j.Facts.Has(deliverylog.NeverCommits) {
 		return nil
 	}
 	return j.violates(m, model.EveryMessageEnds, "NEVER ENDS", NoAckAtAll)
 }
 
 func (j *loopJudge) onlyFailuresArePutAside(m *messagelog.Message) *Violation {
-	if !m.Aside || m.HadEffect() || m.Has(model.NeverWorks) {
+	if !m.Aside || m.HadEffect() || m.Has(deliverylog.NeverWorks) {
 		return nil
 	}
 	switch {
 	case j.metOnlyShutdown(m):
 		return j.violates(m, model.NoLostEffect, "PUT ASIDE", AsideAtShutdown)
-	case !j.IsBroken() && !j.Facts.Has(model.EffectFails) && !j.Facts.Has(model.NeverWorks):
+	case !j.IsBroken() && !j.Facts.Has(deliverylog.EffectFails) && !j.Facts.Has(deliverylog.NeverWorks):
 		return j.violates(m, model.NoLostEffect, "PUT ASIDE", AsideWithoutFailure)
 	}
 	return nil
@@ -103,17 +104,17 @@ func (j *loopJudge) acknowledgedHasEffect(m *messagelog.Message) *Violation {
 	if !lacksEffect(m) || j.maySkip(m) {
 		return nil
 	}
-	if j.keepsOwnOffsets() || m.Has(model.EndsWaiting, model.EndsDropped) {
+	if j.keepsOwnOffsets() || m.Has(deliverylog.EndsWaiting, deliverylog.EndsDropped) {
 		return nil // the broker has no acknowledgement for it
 	}
 	return j.violates(m, model.NoLostEffect, verdictLost, CommitWithoutEffect)
 }
 
 func (j *loopJudge) brokerGivesNothingUp(m *messagelog.Message) *Violation {
-	if !m.Has(model.EndsDropped) || !lacksEffect(m) {
+	if !m.Has(deliverylog.EndsDropped) || !lacksEffect(m) {
 		return nil
 	}
-	if j.maySkip(m) || m.Has(model.EndsWaiting) {
+	if j.maySkip(m) || m.Has(deliverylog.EndsWaiting) {
 		return nil // the test accepts the loss, or another copy still waits
 	}
 	return j.violates(m, model.NoLostEffect, "GIVEN UP", DroppedByBroker)
@@ -127,14 +128,14 @@ func (j *loopJudge) uncommittedHasEffect(m *messagelog.Message) *Violation {
 }
 
 func (j *loopJudge) loopSurvivesPanic(m *messagelog.Message) *Violation {
-	if !m.Has(model.LoopPanicked) {
+	if !m.Has(deliverylog.LoopPanicked) {
 		return nil
 	}
 	return j.violates(m, model.EveryCallReturns, "DIES", FatalPanic)
 }
 
 func (j *loopJudge) loopGoesOn(m *messagelog.Message) *Violation {
-	if !m.Has(model.LoopStalled) {
+	if !m.Has(deliverylog.LoopStalled) {
 		return nil
 	}
 	return j.violates(m, model.EveryMessageEnds, "STUCK", StalledLoop)
@@ -142,14 +143,14 @@ func (j *loopJudge) loopGoesOn(m *messagelog.Message) *Violation {
 
 // badMessageEnds leaves a message that blocks others to loopGoesOn.
 func (j *loopJudge) badMessageEnds(m *messagelog.Message) *Violation {
-	if !m.IsWaitingPoison() || j.keepsOwnOffsets() || j.Facts.Has(model.LoopStalled) {
+	if !m.IsWaitingPoison() || j.keepsOwnOffsets() || j.Facts.Has(deliverylog.LoopStalled) {
 		return nil
 	}
 	return j.violates(m, model.EveryMessageEnds, "NEVER ENDS", EndlessPoison)
 }
 
 func (j *loopJudge) restartHandlesTheRest(m *messagelog.Message) *Violation {
-	if !m.Has(model.EndsWaiting) || !lacksEffect(m) {
+	if !m.Has(deliverylog.EndsWaiting) || !lacksEffect(m) {
 		return nil
 	}
 	return j.violates(m, model.EveryMessageEnds, "STUCK", NeverHandled)
@@ -158,7 +159,7 @@ func (j *loopJudge) restartHandlesTheRest(m *messagelog.Message) *Violation {
 // keyOrderIsKept compares the first effects of messages with the same key. A message with copies in several partitions has no place
 // in any order.
 func (j *loopJudge) keyOrderIsKept() *Violation {
-	if !j.Facts.Has(model.KeepsOrder) {
+	if !j.Facts.Has(deliverylog.KeepsOrder) {
 		return nil
 	}
 	type place struct {
@@ -167,16 +168,16 @@ func (j *loopJudge) keyOrderIsKept() *Violation {
 	}
 	last := map[place]*messagelog.Message{} // the latest published message that had an effect
 	for _, e := range j.Log.Events {
-		if e.What != model.Published {
+		if e.What != deliverylog.Published {
 			continue
 		}
 		m := j.Messages[e.Message-1]
 		at := place{e.Partition, e.Detail}
-		if first, _ := m.First(model.Published); first != e {
+		if first, _ := m.First(deliverylog.Published); first != e {
 			continue
 		}
-		isSpread := slices.ContainsFunc(m.OfLoop, func(c model.DeliveryEvent) bool {
-			return c.What == model.Published && c.Partition != e.Partition
+		isSpread := slices.ContainsFunc(m.OfLoop, func(c deliverylog.Event) bool {
+			return c.What == deliverylog.Published && c.Partition != e.Partition
 		})
 		if isSpread || firstEffectLine(m) == 0 {
 			continue

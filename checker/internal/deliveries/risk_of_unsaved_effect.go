@@ -7,18 +7,19 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says which repeats [model.CrashRepeatsEffect] excuses.
 
 // mayLackInbox reports whether the kit offers that risk: the code is a webhook or a wrapper around work in a transaction.
 // Other handlers can usually have an inbox.
-func mayLackInbox(l *model.DeliveryLog) bool {
-	if l.Has(model.OfMiddleware) { // its judge already excuses a failed save
+func mayLackInbox(l *deliverylog.Log) bool {
+	if l.Has(deliverylog.OfMiddleware) { // its judge already excuses a failed save
 		return false
 	}
-	wrapsTransaction := l.Has(model.WrapperReturned) && l.Has(model.CommittedEffect)
-	return wrapsTransaction || slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Status > 0 })
+	wrapsTransaction := l.Has(deliverylog.WrapperReturned) && l.Has(deliverylog.CommittedEffect)
+	return wrapsTransaction || slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool { return e.Status > 0 })
 }
 
 // risksOfUnsavedEffects returns the accepted risks that excuse all repeats of a message, or nil.
@@ -67,7 +68,7 @@ func stoppedSave() model.Risk { return model.Doubled.After(model.Shutdown) }
 
 // followsStoppedSave reports whether the context of the first delivery ended before it had saved its record.
 func followsStoppedSave(r messagelog.Repeat, a, b messagelog.Trace) bool {
-	ended, hasEnded := a.Last(model.ContextEnded)
+	ended, hasEnded := a.Last(deliverylog.ContextEnded)
 	savedAt := recordSavedAt(a, r.First.At, writesOfRecord(b, r.Second.At))
 	return a.Delivery != b.Delivery && hasEnded && ended.At <= min(savedAt, r.Second.At)
 }
@@ -120,7 +121,7 @@ func writesOfDuplicates(traces []messagelog.Trace) (logs []messagelog.Step) {
 	for _, t := range traces {
 		own := sqlWrites(t)
 		workers := slices.DeleteFunc(slices.Clone(traces), func(other messagelog.Trace) bool { return len(without(sqlWrites(other), own)) == 0 })
-		metFault := slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool { return e.What.IsFault() })
+		metFault := slices.ContainsFunc(t.Events, func(e deliverylog.Event) bool { return e.What.IsFault() })
 		if len(workers) > 1 && !metFault {
 			logs = append(logs, own...)
 		}
@@ -129,9 +130,9 @@ func writesOfDuplicates(traces []messagelog.Trace) (logs []messagelog.Step) {
 }
 
 func lostSQLReply(t messagelog.Trace, from, to time.Duration) bool {
-	return slices.ContainsFunc(t.Events, func(e model.DeliveryEvent) bool {
+	return slices.ContainsFunc(t.Events, func(e deliverylog.Event) bool {
 		isBetween := from <= e.At && e.At <= to
-		return e.What == model.LostReply && isBetween && !isOfRedis(t.StepHitBy(e))
+		return e.What == deliverylog.LostReply && isBetween && !isOfRedis(t.StepHitBy(e))
 	})
 }
 
@@ -140,19 +141,19 @@ func followsUnsavedEffect(r messagelog.Repeat, a, b messagelog.Trace) bool {
 	if a.Delivery == b.Delivery {
 		return r.IsInTransaction() && lostSQLReply(a, r.First.At, r.Second.At)
 	}
-	if crash, hasCrashed := b.Last(model.WorkerCrashed); hasCrashed && crash.At <= r.First.At {
+	if crash, hasCrashed := b.Last(deliverylog.WorkerCrashed); hasCrashed && crash.At <= r.First.At {
 		return true
 	}
 	savedAt := recordSavedAt(a, r.First.At, writesOfRecord(b, r.Second.At))
 	until := min(savedAt, r.Second.At)
-	return a.CutOff <= until || slices.ContainsFunc(a.Events, func(e model.DeliveryEvent) bool {
+	return a.CutOff <= until || slices.ContainsFunc(a.Events, func(e deliverylog.Event) bool {
 		switch e.What {
-		case model.WorkerCrashed: // the effect's request may have been on its way
+		case deliverylog.WorkerCrashed: // the effect's request may have been on its way
 			return e.At <= until
-		case model.ContextEnded: // a provider's call that it has cut off is a lost reply in the log
+		case deliverylog.ContextEnded: // a provider's call that it has cut off is a lost reply in the log
 			hit := a.StepHitBy(e)
 			return e.At <= until && r.IsInTransaction() && hit.IsSQL()
-		case model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError, model.EffectFails, model.EffectPanics:
+		case deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError, deliverylog.EffectFails, deliverylog.EffectPanics:
 			sentAt := cmp.Or(a.StepHitBy(e).At, e.At)
 			return r.First.At <= e.At && sentAt <= until
 		}

@@ -10,13 +10,14 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says which violations of a handler, a job or a loop an accepted risk excuses.
 
 // riskJudge decides which findings of one log the accepted risks excuse.
 type riskJudge struct {
-	log       *model.DeliveryLog
+	log       *deliverylog.Log
 	messages  []*messagelog.Message
 	risks     []model.Risk
 	dropsJobs map[model.Risk]bool
@@ -29,7 +30,7 @@ func causesWithTimeouts(m *messagelog.Message, d *messagelog.Delivery) messagelo
 	return slices.Concat(m.CausesOf(d), m.CausesLikeTimeoutOf(d))
 }
 
-func newRiskJudge(l *model.DeliveryLog, messages []*messagelog.Message, risks []model.Risk) *riskJudge {
+func newRiskJudge(l *deliverylog.Log, messages []*messagelog.Message, risks []model.Risk) *riskJudge {
 	j := &riskJudge{l, messages, risks, map[model.Risk]bool{}}
 	for _, risk := range risks {
 		_, keys := risk.Split()
@@ -74,7 +75,7 @@ func (j *riskJudge) excuseByNamedRisks(f *Violation) []model.Risk {
 
 // repeatsFollowLateWorker reports whether a late worker explains each wrong repeat. A repeat in the user's database has no such excuse,
 // and neither has one that an idempotency key would have prevented.
-func repeatsFollowLateWorker(m *messagelog.Message, l *model.DeliveryLog) bool {
+func repeatsFollowLateWorker(m *messagelog.Message, l *deliverylog.Log) bool {
 	wrong, _ := m.Repeats(l.Lease)
 	if len(wrong) == 0 || m.Renews || m.HasSurplus() {
 		return false
@@ -111,7 +112,7 @@ func causesRepeat(t messagelog.Trace, end time.Duration, r messagelog.Repeat, a,
 // mayFreeClaimInMemory is [overwritesClaimOf] for records that no request shows. The late delivery has to go on after its successor has
 // begun, and before the third one.
 func mayFreeClaimInMemory(t messagelog.Trace, end time.Duration, successor, third messagelog.Trace) bool {
-	goesOn, hasStood := t.Last(model.Continues)
+	goesOn, hasStood := t.Last(deliverylog.Continues)
 	isInMemory := t.Requests() == nil && successor.Requests() == nil && third.Requests() == nil
 	isOther := t.Delivery != successor.Delivery && t.Delivery != third.Delivery
 	return isInMemory && isOther && hasStood && end <= successor.Begun && successor.Begun <= goesOn.At && goesOn.At <= third.Begun
@@ -135,9 +136,9 @@ func unseenReleaseAt(t messagelog.Trace) time.Duration {
 	hasFailed := false
 	for _, e := range t.Events {
 		switch e.What {
-		case model.EffectFails, model.EffectPanics, model.WorkRefused:
+		case deliverylog.EffectFails, deliverylog.EffectPanics, deliverylog.WorkRefused:
 			hasFailed = true
-		case model.LostReply, model.LostLastReply:
+		case deliverylog.LostReply, deliverylog.LostLastReply:
 			request := t.StepHitBy(e)
 			isSentAgain := slices.ContainsFunc(t.Changes(e.At+1, messagelog.Never), request.HasSameRequest)
 			if isSentAgain && (hasFailed || request.IsDeletion()) {
@@ -202,15 +203,15 @@ func (r *judgement) noteAccepted(risk model.Risk, f *Violation) {
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if
 // none explains the log.
-func KnownRisk(l *model.DeliveryLog) (report.Finding, model.Risk) {
+func KnownRisk(l *deliverylog.Log) (report.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
 	explains := func(risk model.Risk, with ...model.Risk) bool {
 		r := judgeDeliveries(l, append(slices.Concat(accepted, with), risk), silent{})
 		return r.Verdict == report.Pass && slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk })
 	}
 	// A repeated release needs no lease, so a cell says better what it is about. But a loop or a test with watches has no such cell.
-	isRepeatedRelease := !l.Has(model.TimePasses) && (l.Has(model.LostReply) || l.Has(model.LostLastReply))
-	hasCells := !l.OfLoop() && !l.Has(model.InLoop) && !l.Has(model.ResultMatches)
+	isRepeatedRelease := !l.Has(deliverylog.TimePasses) && (l.Has(deliverylog.LostReply) || l.Has(deliverylog.LostLastReply))
+	hasCells := !l.OfLoop() && !l.Has(deliverylog.InLoop) && !l.Has(deliverylog.ResultMatches)
 	prefersCell := isRepeatedRelease && hasCells
 	if !slices.Contains(accepted, model.LateWorker) && !prefersCell && explains(model.LateWorker) {
 		needs := "This needs a worker that goes on after its lease has ended."
@@ -218,7 +219,7 @@ func KnownRisk(l *model.DeliveryLog) (report.Finding, model.Risk) {
 			needs = "This needs a release that the driver sends again after a lost reply."
 		}
 		fix := "Let each write after the claim check that the claim is still yours."
-		if l.Has(model.EffectApplied) { // the effect has happened by then, so a dropped save would repeat it
+		if l.Has(deliverylog.EffectApplied) { // the effect has happened by then, so a dropped save would repeat it
 			fix += " Save the result also if the key is free."
 		}
 		return report.Finding{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // lateRelease has the steps of a worker that deletes the claim of its successor at some time, so that a third one repeats the effect.
@@ -176,7 +177,7 @@ func TestKnownRiskOffersItsLine(t *testing.T) {
 		`scenarios.Accept(scenarios.QueueLosesJob("high"), "why that is so")`: judgedLoop(t, enqueues+pops+crashes+isOverdue),
 		"": judgedLoop(t, enqueues+pops+isOverdue),
 	} {
-		l, err := model.ParseDeliveryLog(r.History)
+		l, err := deliverylog.Parse(r.History)
 		if err != nil {
 			t.Fatal(err)
 		}

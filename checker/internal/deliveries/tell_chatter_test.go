@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // lostAfter is the stored log of a message that is lost after these steps. A step that begins with a capital is a
 // statement, and "job" begins a job for the rest.
-func lostAfter(t *testing.T, steps ...string) *model.DeliveryLog {
+func lostAfter(t *testing.T, steps ...string) *deliverylog.Log {
 	t.Helper()
 	lines, delivery := []string{"0s m1 delivery=1 w1 delivered"}, 1
 	for _, step := range steps {
@@ -29,7 +29,7 @@ func lostAfter(t *testing.T, steps ...string) *model.DeliveryLog {
 		lines = append(lines, "0s m1 delivery=1 w1 acknowledged")
 	}
 	const head = "effectonce deliveries 1\nhandler \"h\"\nscene \"it ran\"\nadvice \"\"\nseed 1\nlease 1s\n"
-	l, err := model.ParseDeliveryLog(fmt.Sprintf("%s%s\nend %d\n", head, strings.Join(lines, "\n"), len(lines)))
+	l, err := deliverylog.Parse(fmt.Sprintf("%s%s\nend %d\n", head, strings.Join(lines, "\n"), len(lines)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestChatterIsFolded(t *testing.T) {
 		}
 		onPage := 0
 		for _, e := range checker.TellStory(l, &r.Reasons[0]) {
-			if e.What == model.Statement {
+			if e.What == deliverylog.Statement {
 				onPage++
 			}
 		}

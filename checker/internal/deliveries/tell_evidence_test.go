@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // logOfLines makes the log of one message. A line has a worker, which is also the delivery, and an event. Each step of the code gets the
 // number of its line as its source.
-func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
+func logOfLines(t *testing.T, lines []string) *deliverylog.Log {
 	t.Helper()
 	text := "effectonce deliveries 1\nhandler \"h\"\nscene \"it happened\"\nadvice \"\"\nseed 1\nlease 1s\n"
 	for i, line := range lines {
@@ -24,7 +24,7 @@ func logOfLines(t *testing.T, lines []string) *model.DeliveryLog {
 		}
 		text += fmt.Sprintf("%dms m1 delivery=%s w%s %s\n", i, worker, worker, event)
 	}
-	l, err := model.ParseDeliveryLog(text + fmt.Sprintf("end %d\n", len(lines)))
+	l, err := deliverylog.Parse(text + fmt.Sprintf("end %d\n", len(lines)))
 	if err != nil {
 		t.Fatal(err)
 	}

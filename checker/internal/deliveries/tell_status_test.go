@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func TestStoredLogTellsTheStatus(t *testing.T) {
@@ -19,7 +19,7 @@ func TestStoredLogTellsTheStatus(t *testing.T) {
 		`acknowledged`:                                    "returns nil: acknowledged",
 		`error "status 500: no such table"`:               "returns an error: status 500: no such table",
 	} {
-		l, err := model.ParseDeliveryLog(lostAfter(t, step).Print())
+		l, err := deliverylog.Parse(lostAfter(t, step).Print())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,31 +7,31 @@ import (
 	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func TestWritesAreKeptOrRolledBack(t *testing.T) {
-	in := func(text string, writes model.Writes) model.DeliveryEvent {
-		return model.DeliveryEvent{What: model.Statement, Detail: text, Connection: 1, Transaction: 1, Writes: writes}
+	in := func(text string, writes deliverylog.Writes) deliverylog.Event {
+		return deliverylog.Event{What: deliverylog.Statement, Detail: text, Connection: 1, Transaction: 1, Writes: writes}
 	}
-	insert, commit, crash := in("INSERT INTO a VALUES (?) → INSERT 0 1", ""), in("COMMIT → COMMIT", model.Kept), model.DeliveryEvent{What: model.WorkerCrashed}
+	insert, commit, crash := in("INSERT INTO a VALUES (?) → INSERT 0 1", ""), in("COMMIT → COMMIT", deliverylog.Kept), deliverylog.Event{What: deliverylog.WorkerCrashed}
 	savepoint, back := in("SAVEPOINT ? → SAVEPOINT", ""), in("ROLLBACK TO SAVEPOINT ? → ROLLBACK", "")
 	const unknown, kept, undone = "", "kept", "rolled back"
 	for name, c := range map[string]struct {
-		events []model.DeliveryEvent
+		events []deliverylog.Event
 		want   []string // for each insert
 	}{
-		"commit":                {[]model.DeliveryEvent{insert, commit}, []string{kept}},
-		"rollback":              {[]model.DeliveryEvent{insert, in("COMMIT → ROLLBACK", model.RolledBack)}, []string{undone}},
-		"crash":                 {[]model.DeliveryEvent{insert, crash}, []string{undone}},
-		"no end":                {[]model.DeliveryEvent{insert}, []string{unknown}},
-		"commit beside a crash": {[]model.DeliveryEvent{insert, crash, commit}, []string{kept}},
-		"unanswered commit":     {[]model.DeliveryEvent{insert, in("COMMIT → no reply", ""), crash}, []string{unknown}},
-		"savepoint":             {[]model.DeliveryEvent{insert, savepoint, insert, back, insert, commit}, []string{kept, undone, kept}},
-		"one of two savepoints": {[]model.DeliveryEvent{savepoint, insert, savepoint, insert, back, commit}, []string{unknown, undone}},
-		"deadlock of MySQL":     {[]model.DeliveryEvent{insert, in("UPDATE a SET n = ? → error 1213: Deadlock found", ""), commit}, []string{undone}},
+		"commit":                {[]deliverylog.Event{insert, commit}, []string{kept}},
+		"rollback":              {[]deliverylog.Event{insert, in("COMMIT → ROLLBACK", deliverylog.RolledBack)}, []string{undone}},
+		"crash":                 {[]deliverylog.Event{insert, crash}, []string{undone}},
+		"no end":                {[]deliverylog.Event{insert}, []string{unknown}},
+		"commit beside a crash": {[]deliverylog.Event{insert, crash, commit}, []string{kept}},
+		"unanswered commit":     {[]deliverylog.Event{insert, in("COMMIT → no reply", ""), crash}, []string{unknown}},
+		"savepoint":             {[]deliverylog.Event{insert, savepoint, insert, back, insert, commit}, []string{kept, undone, kept}},
+		"one of two savepoints": {[]deliverylog.Event{savepoint, insert, savepoint, insert, back, commit}, []string{unknown, undone}},
+		"deadlock of MySQL":     {[]deliverylog.Event{insert, in("UPDATE a SET n = ? → error 1213: Deadlock found", ""), commit}, []string{undone}},
 	} {
-		l := &model.DeliveryLog{Events: append([]model.DeliveryEvent{{What: model.Delivered}}, c.events...)}
+		l := &deliverylog.Log{Events: append([]deliverylog.Event{{What: deliverylog.Delivered}}, c.events...)}
 		for i := range l.Events {
 			l.Events[i].Message, l.Events[i].Delivery, l.Events[i].Worker = 1, 1, 1
 		}
@@ -80,13 +80,13 @@ func TestPictureUsesItsWidth(t *testing.T) {
 }
 
 func TestJobIsNamedOnlyAfterItsOwnMessage(t *testing.T) {
-	for want, second := range map[string]model.DeliveryEvent{
-		"in the background, a job for message m1":        {What: model.Delivered, Message: 2, Delivery: 1, Worker: 1},
-		"in the background, a job for one of the events": {What: model.OfKind, Detail: "created", Message: 1, Delivery: 1, Worker: 1},
+	for want, second := range map[string]deliverylog.Event{
+		"in the background, a job for message m1":        {What: deliverylog.Delivered, Message: 2, Delivery: 1, Worker: 1},
+		"in the background, a job for one of the events": {What: deliverylog.OfKind, Detail: "created", Message: 1, Delivery: 1, Worker: 1},
 	} {
-		told := checker.TellDeliveries(&model.DeliveryLog{Events: []model.DeliveryEvent{
-			{What: model.Delivered, Message: 1, Delivery: 1, Worker: 1}, second, {What: model.JobBegins, Message: 1, Delivery: 1001, Worker: 1},
-			{What: model.EffectApplied, Message: 1, Delivery: 1001, Worker: 1},
+		told := checker.TellDeliveries(&deliverylog.Log{Events: []deliverylog.Event{
+			{What: deliverylog.Delivered, Message: 1, Delivery: 1, Worker: 1}, second, {What: deliverylog.JobBegins, Message: 1, Delivery: 1001, Worker: 1},
+			{What: deliverylog.EffectApplied, Message: 1, Delivery: 1001, Worker: 1},
 		}})
 		if told[2].Text != want {
 			t.Errorf("%q, want %q", told[2].Text, want)

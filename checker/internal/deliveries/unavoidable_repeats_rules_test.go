@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // timedLog parses whole lines of a log, separated by "; ". The lease is 500ms.
-func timedLog(t *testing.T, events string) *model.DeliveryLog {
+func timedLog(t *testing.T, events string) *deliverylog.Log {
 	t.Helper()
 	lines := strings.Split(events, "; ")
-	l, err := model.ParseDeliveryLog(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease 500ms\n%s\nend %d\n", strings.Join(lines, "\n"), len(lines)))
+	l, err := deliverylog.Parse(fmt.Sprintf("effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease 500ms\n%s\nend %d\n", strings.Join(lines, "\n"), len(lines)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,12 +5,13 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Violation is a broken guarantee. It has no text, because writing that reads the whole log.
 type Violation struct {
 	Kind      Kind
-	Log       *model.DeliveryLog
+	Log       *deliverylog.Log
 	Of        *messagelog.Message
 	Invariant model.InvariantID
 	wrong     string // the verdict, such as LOST
@@ -72,7 +73,7 @@ const (
 // verdictLost says that a message has ended without its effect. Its invariant also covers messages that may still be waiting.
 const verdictLost = string(model.Lost)
 
-func violates(m *messagelog.Message, l *model.DeliveryLog, id model.InvariantID, wrong string, kind Kind) *Violation {
+func violates(m *messagelog.Message, l *deliverylog.Log, id model.InvariantID, wrong string, kind Kind) *Violation {
 	return &Violation{Kind: kind, Log: l, Of: m, Invariant: id, wrong: wrong}
 }
 
@@ -80,9 +81,9 @@ func violates(m *messagelog.Message, l *model.DeliveryLog, id model.InvariantID,
 type Explainer interface {
 	Explain(*Violation) Explanation
 	// DrawStory draws the steps that show a violation.
-	DrawStory(*model.DeliveryLog, *report.Reason) string
+	DrawStory(*deliverylog.Log, *report.Reason) string
 	// UnclearPlace says why a message that may be in this topic is not proved to be lost.
-	UnclearPlace(l *model.DeliveryLog, topic string) string
+	UnclearPlace(l *deliverylog.Log, topic string) string
 }
 
 // Explanation has the fields of [report.Reason] that are text.
@@ -94,9 +95,9 @@ type Explanation struct {
 // silent is the [Explainer] for a question that needs only the verdict.
 type silent struct{}
 
-func (silent) Explain(*Violation) Explanation                         { return Explanation{} }
-func (silent) DrawStory(*model.DeliveryLog, *report.Reason) string    { return "" }
-func (silent) UnclearPlace(_ *model.DeliveryLog, topic string) string { return topic }
+func (silent) Explain(*Violation) Explanation                       { return Explanation{} }
+func (silent) DrawStory(*deliverylog.Log, *report.Reason) string    { return "" }
+func (silent) UnclearPlace(_ *deliverylog.Log, topic string) string { return topic }
 
 func (r *judgement) reasonOf(v *Violation) report.Reason {
 	text := r.explainer.Explain(v)

@@ -1,10 +1,8 @@
 package messagelog
 
-import (
-	"github.com/effectonce/effectonce/model"
-)
+import "github.com/effectonce/effectonce/model/deliverylog"
 
-// afterWindow follows a log with [model.ResultsShared], in which several messages change the same watched data. Once the dedup window
+// afterWindow follows a log with [deliverylog.ResultsShared], in which several messages change the same watched data. Once the dedup window
 // of one message is over, that message may repeat, and the data cannot tell whose repeat it shows.
 type afterWindow struct {
 	isShared    bool
@@ -13,18 +11,18 @@ type afterWindow struct {
 }
 
 // excuses reports whether the event is a wrong result that proves nothing. It has to see each event before [Message.note] does.
-func (w *afterWindow) excuses(m *Message, e *model.DeliveryEvent) bool {
+func (w *afterWindow) excuses(m *Message, e *deliverylog.Event) bool {
 	switch e.What {
-	case model.WindowOver:
+	case deliverylog.WindowOver:
 		w.isOver = w.isShared
-	case model.Acknowledged:
+	case deliverylog.Acknowledged:
 		isForgottenEvent := m.Kind != "" && m.Forgotten != Never
 		if w.isOver && isForgottenEvent && m.acks > 0 {
 			w.mayBeUndone = true
 		}
-	case model.ResultBeyond:
+	case deliverylog.ResultBeyond:
 		return w.isOver
-	case model.ResultShort:
+	case deliverylog.ResultShort:
 		return w.mayBeUndone
 	}
 	return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says which causes a delivery has met. The rows of the table and the accepted cells rest on that.
@@ -56,7 +57,7 @@ func (f *Facts) Crashes() (times []time.Duration) {
 }
 
 // CausesIn returns what the deliveries of a whole log have met.
-func CausesIn(l *model.DeliveryLog) Causes {
+func CausesIn(l *deliverylog.Log) Causes {
 	met := faultsIn(l.Events, FactsOf(l))
 	if l.OfRelay() {
 		return met
@@ -88,7 +89,7 @@ func (d *Delivery) wasSeenRacing(other *Delivery) bool {
 
 func (d *Delivery) lastStepAt() time.Duration {
 	for _, e := range slices.Backward(d.Events) {
-		if e.What == model.Statement || e.What == model.Continues || e.What.IsFault() {
+		if e.What == deliverylog.Statement || e.What == deliverylog.Continues || e.What.IsFault() {
 			return e.At
 		}
 	}
@@ -97,19 +98,19 @@ func (d *Delivery) lastStepAt() time.Duration {
 
 // faultsIn returns the causes that single events show. A worker that dies or shuts down also loses its requests, and that is no
 // error of the store.
-func faultsIn(events []model.DeliveryEvent, facts *Facts) (met Causes) {
+func faultsIn(events []deliverylog.Event, facts *Facts) (met Causes) {
 	stoppedBy := map[int]model.Cause{} // by worker
 	for i, e := range events {
 		cause := causeOf(e, events[i+1:], facts)
 		switch {
-		case e.What == model.Delivered, e.What == model.LoopStarted:
+		case e.What == deliverylog.Delivered, e.What == deliverylog.LoopStarted:
 			delete(stoppedBy, e.Worker)
-		case e.What == model.JobBegins && stoppedBy[e.Worker] == model.CrashedWorker: // a worker that shuts down may still take a job
+		case e.What == deliverylog.JobBegins && stoppedBy[e.Worker] == model.CrashedWorker: // a worker that shuts down may still take a job
 			delete(stoppedBy, e.Worker)
 		case cause == model.CrashedWorker, cause == model.Shutdown:
 			stoppedBy[e.Worker] = cause
 			met = met.with(cause)
-		case cause != "" && (stoppedBy[e.Worker] == "" || e.What == model.ServerCrashed):
+		case cause != "" && (stoppedBy[e.Worker] == "" || e.What == deliverylog.ServerCrashed):
 			met = met.with(cause)
 		}
 	}
@@ -117,39 +118,39 @@ func faultsIn(events []model.DeliveryEvent, facts *Facts) (met Causes) {
 }
 
 // causeOf is empty for an event that shows no cause.
-func causeOf(e model.DeliveryEvent, later []model.DeliveryEvent, facts *Facts) model.Cause {
-	if e.Detail == model.EndOfTest {
+func causeOf(e deliverylog.Event, later []deliverylog.Event, facts *Facts) model.Cause {
+	if e.Detail == deliverylog.EndOfTest {
 		return ""
 	}
 	switch e.What {
-	case model.WorkerCrashed:
+	case deliverylog.WorkerCrashed:
 		return model.CrashedWorker
-	case model.ContextEnded:
+	case deliverylog.ContextEnded:
 		return model.Shutdown
-	case model.EffectFails, model.NeverWorks, model.WorkRefused:
+	case deliverylog.EffectFails, deliverylog.NeverWorks, deliverylog.WorkRefused:
 		return model.FailedWork
-	case model.EffectPanics:
-		if facts.Has(model.SurvivesPanics) {
+	case deliverylog.EffectPanics:
+		if facts.Has(deliverylog.SurvivesPanics) {
 			return model.FailedWork
 		}
 		return model.CrashedWorker
-	case model.NetworkBroken, model.ServerCrashed:
+	case deliverylog.NetworkBroken, deliverylog.ServerCrashed:
 		return model.StoreError
-	case model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError:
+	case deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError:
 		return causeOfBrokenRequest(e, later)
 	}
 	return ""
 }
 
-func causeOfBrokenRequest(fault model.DeliveryEvent, later []model.DeliveryEvent) model.Cause {
-	isRefusedWork := fault.What == model.ServerError && nextOfDelivery(fault, later) == model.WorkRefused // the store itself is fine
+func causeOfBrokenRequest(fault deliverylog.Event, later []deliverylog.Event) model.Cause {
+	isRefusedWork := fault.What == deliverylog.ServerError && nextOfDelivery(fault, later) == deliverylog.WorkRefused // the store itself is fine
 	if IsOfProvider(fault.Detail) || isRefusedWork {
 		return model.FailedWork
 	}
 	return model.StoreError
 }
 
-func nextOfDelivery(e model.DeliveryEvent, later []model.DeliveryEvent) model.DeliveryStep {
+func nextOfDelivery(e deliverylog.Event, later []deliverylog.Event) deliverylog.Step {
 	for _, next := range later {
 		if next.Message == e.Message && next.Delivery == e.Delivery {
 			return next.What
@@ -178,9 +179,9 @@ func (d *Delivery) isHeldAt(at time.Duration) (isHeld bool) {
 		switch {
 		case e.At > at:
 			return isHeld
-		case e.What == model.StandsBefore, e.What == model.StandsAfter, e.What == model.LateRequest:
+		case e.What == deliverylog.StandsBefore, e.What == deliverylog.StandsAfter, e.What == deliverylog.LateRequest:
 			isHeld = true
-		case e.What == model.Continues:
+		case e.What == deliverylog.Continues:
 			isHeld = false
 		}
 	}
@@ -188,8 +189,8 @@ func (d *Delivery) isHeldAt(at time.Duration) (isHeld bool) {
 }
 
 func (d *Delivery) mayHaveWrittenBy(at time.Duration) bool {
-	return slices.ContainsFunc(d.Events, func(e model.DeliveryEvent) bool {
-		return e.At <= at && (&Step{DeliveryEvent: e}).MayWrite()
+	return slices.ContainsFunc(d.Events, func(e deliverylog.Event) bool {
+		return e.At <= at && (&Step{Event: e}).MayWrite()
 	})
 }
 
@@ -228,14 +229,14 @@ type deadConnections struct {
 	serverCrashed bool         // the value for a worker that the map lacks
 }
 
-func (c *deadConnections) note(e *model.DeliveryEvent) {
+func (c *deadConnections) note(e *deliverylog.Event) {
 	switch e.What {
-	case model.ServerCrashed:
+	case deliverylog.ServerCrashed:
 		clear(c.mayHave)
 		c.serverCrashed = true
-	case model.NetworkBroken:
+	case deliverylog.NetworkBroken:
 		c.mayHave[e.Worker] = true
-	case model.WorkerCrashed, model.ReconnectOverdue:
+	case deliverylog.WorkerCrashed, deliverylog.ReconnectOverdue:
 		c.mayHave[e.Worker] = false
 	}
 }
@@ -247,8 +248,8 @@ func (c *deadConnections) mayBeIn(worker int) bool {
 
 // noteAcknowledged takes a worker for healed once a later delivery has got replies and has succeeded.
 func (c *deadConnections) noteAcknowledged(d *Delivery) {
-	last, hasSent := d.Last(model.Statement)
-	request := Step{DeliveryEvent: last}
+	last, hasSent := d.Last(deliverylog.Statement)
+	request := Step{Event: last}
 	isAnswered := hasSent && request.IsAnswered()
 	if d.mayHaveDeadConnection && d.CutOff == Never && isAnswered {
 		c.mayHave[d.Worker] = false

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Facts answers questions about a whole log. A rule runs for each message, so it must not scan the log itself.
 type Facts struct {
-	Details        map[model.DeliveryStep]string // for each step in the log, its first detail that is not empty
-	MessageFaults  map[model.DeliveryStep]bool   // the faults that hit a message
+	Details        map[deliverylog.Step]string // for each step in the log, its first detail that is not empty
+	MessageFaults  map[deliverylog.Step]bool   // the faults that hit a message
 	hasFault       bool
 	SeveralWorkers bool
 	FirstOutage    time.Duration   // never if there was none
 	Returns        []time.Duration // when a loop returned, in order
 	Pauses         []time.Duration // when each pause ended
 
-	Log *model.DeliveryLog
+	Log *deliverylog.Log
 	// steps is nil until the first trace needs it.
 	steps map[DeliveryID][]Step
 }
@@ -26,15 +26,15 @@ type Facts struct {
 type DeliveryID struct{ Message, Number int }
 
 // FactsOf reads a log once.
-func FactsOf(l *model.DeliveryLog) *Facts {
-	f := &Facts{Log: l, Details: map[model.DeliveryStep]string{}, MessageFaults: map[model.DeliveryStep]bool{}, FirstOutage: Never}
+func FactsOf(l *deliverylog.Log) *Facts {
+	f := &Facts{Log: l, Details: map[deliverylog.Step]string{}, MessageFaults: map[deliverylog.Step]bool{}, FirstOutage: Never}
 	for i := range l.Events {
 		f.note(&l.Events[i])
 	}
 	return f
 }
 
-func (f *Facts) note(e *model.DeliveryEvent) {
+func (f *Facts) note(e *deliverylog.Event) {
 	f.Details[e.What] = cmp.Or(f.Details[e.What], e.Detail)
 	if e.Worker > 1 {
 		f.SeveralWorkers = true
@@ -46,17 +46,17 @@ func (f *Facts) note(e *model.DeliveryEvent) {
 		}
 	}
 	switch e.What {
-	case model.NetworkBroken, model.ServerCrashed:
+	case deliverylog.NetworkBroken, deliverylog.ServerCrashed:
 		f.FirstOutage = min(f.FirstOutage, e.At)
-	case model.TimePasses:
+	case deliverylog.TimePasses:
 		f.Pauses = append(f.Pauses, e.At)
-	case model.LoopReturned:
+	case deliverylog.LoopReturned:
 		f.Returns = append(f.Returns, e.At)
 	}
 }
 
 // Has reports whether the log has such an event.
-func (f *Facts) Has(step model.DeliveryStep) bool {
+func (f *Facts) Has(step deliverylog.Step) bool {
 	_, has := f.Details[step]
 	return has
 }

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file applies the events that concern many deliveries at once. Only the first event of a kind changes a delivery,
@@ -71,12 +71,12 @@ func cutOff(deliveries []*Delivery, at time.Duration) {
 // timePassed cuts off the jobs that are paused or have not reached their effect, because their claims may have expired meanwhile.
 func (s *sharedFaults) timePassed(at time.Duration) {
 	for d := range s.activeJobs {
-		last, _ := d.Last(model.LateRequest, model.StandsBefore, model.StandsAfter, model.Continues, model.EffectApplied)
-		isPastEffect := last.What == model.EffectApplied || (last.What == model.Continues && d.Has(model.EffectApplied))
+		last, _ := d.Last(deliverylog.LateRequest, deliverylog.StandsBefore, deliverylog.StandsAfter, deliverylog.Continues, deliverylog.EffectApplied)
+		isPastEffect := last.What == deliverylog.EffectApplied || (last.What == deliverylog.Continues && d.Has(deliverylog.EffectApplied))
 		if !isPastEffect {
 			d.CutOff = min(d.CutOff, at)
 		}
-		if last, _ := d.Last(model.Statement, model.EffectApplied); last.What == model.EffectApplied {
+		if last, _ := d.Last(deliverylog.Statement, deliverylog.EffectApplied); last.What == deliverylog.EffectApplied {
 			d.agedAfterEffect = append(d.agedAfterEffect, at)
 		}
 	}
@@ -84,21 +84,21 @@ func (s *sharedFaults) timePassed(at time.Duration) {
 }
 
 // noteInLoop notes what concerns all deliveries that the worker has not finished.
-func (w *workerFaults) noteInLoop(e *model.DeliveryEvent, line int) {
+func (w *workerFaults) noteInLoop(e *deliverylog.Event, line int) {
 	switch e.What {
-	case model.LostRequest, model.LostReply, model.ServerError:
+	case deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError:
 		w.broken = append(w.broken, loggedFault{at: e.At, line: line, exceptMessage: e.Message})
-	case model.NetworkBroken:
+	case deliverylog.NetworkBroken:
 		for message, deliveries := range w.connected {
 			if message != e.Message {
 				cutOff(deliveries, e.At)
 			}
 		}
 		w.connected = map[int][]*Delivery{e.Message: w.connected[e.Message]}
-	case model.WorkerCrashed:
+	case deliverylog.WorkerCrashed:
 		w.broken = append(w.broken, loggedFault{at: e.At, line: line})
 		w.endAll(e.At)
-	case model.LoopReturned:
+	case deliverylog.LoopReturned:
 		w.endAll(e.At)
 	}
 }
@@ -121,8 +121,8 @@ func (d *Delivery) finish(at time.Duration) {
 // noteRetry is for a retry that has worked. A request that the server got exactly once excuses nothing, also for the
 // other messages of its worker.
 func (d *Delivery) noteRetry(line int) {
-	fault, found := d.Last(model.LostRequest, model.LostReply, model.ServerError)
-	if found && fault.What != model.LostReply {
+	fault, found := d.Last(deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError)
+	if found && fault.What != deliverylog.LostReply {
 		d.shared.retried[fault.At] = line
 	}
 }

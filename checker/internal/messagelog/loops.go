@@ -5,26 +5,26 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Loop is the log of a consume loop.
 type Loop struct {
-	Log      *model.DeliveryLog
+	Log      *deliverylog.Log
 	Messages []*Message
 	Acks     bool // the loop acknowledges single messages
 	Facts    *Facts
 }
 
 // LoopOf takes the messages of the log.
-func LoopOf(l *model.DeliveryLog, messages []*Message) Loop {
-	return Loop{Log: l, Messages: messages, Acks: l.Has(model.AcksMessages), Facts: FactsOf(l)}
+func LoopOf(l *deliverylog.Log, messages []*Message) Loop {
+	return Loop{Log: l, Messages: messages, Acks: l.Has(deliverylog.AcksMessages), Facts: FactsOf(l)}
 }
 
 // IsBroken reports whether the plan has broken more than single effects. The steps in but do not count.
-func (j *Loop) IsBroken(but ...model.DeliveryStep) bool {
+func (j *Loop) IsBroken(but ...deliverylog.Step) bool {
 	for fault := range j.Facts.MessageFaults {
-		if fault != model.EffectFails && !slices.Contains(but, fault) {
+		if fault != deliverylog.EffectFails && !slices.Contains(but, fault) {
 			return true
 		}
 	}
@@ -43,7 +43,9 @@ func (m *Message) MissingEffect() (name string, isMissing bool) {
 }
 
 // IsWaitingPoison reports whether a message that can never work is still at the broker in the end.
-func (m *Message) IsWaitingPoison() bool { return m.Has(model.NeverWorks) && m.Has(model.EndsWaiting) }
+func (m *Message) IsWaitingPoison() bool {
+	return m.Has(deliverylog.NeverWorks) && m.Has(deliverylog.EndsWaiting)
+}
 
 // A consume loop returns nothing for a single message. This file reads from its commits how far each message has come.
 
@@ -63,20 +65,20 @@ func (p progress) Words() string {
 }
 
 // ProgressAt returns how far the handling was when a commit passed the message.
-func (m *Message) ProgressAt(commit model.DeliveryEvent) progress {
+func (m *Message) ProgressAt(commit deliverylog.Event) progress {
 	now := Unread
 	for _, e := range m.OfLoop {
 		switch {
 		case e == commit:
 			return now
-		case e.What == model.Delivered:
+		case e.What == deliverylog.Delivered:
 			now = AtWork
-		case e.What == model.EffectWritten:
+		case e.What == deliverylog.EffectWritten:
 			now = Written
-		case e.What == model.Retried:
+		case e.What == deliverylog.Retried:
 			now = AtWork
-		case slices.Contains([]model.DeliveryStep{model.EffectFails, model.HandlerError, model.EffectPanics}, e.What),
-			now != Written && slices.Contains([]model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply, model.NetworkBroken}, e.What):
+		case slices.Contains([]deliverylog.Step{deliverylog.EffectFails, deliverylog.HandlerError, deliverylog.EffectPanics}, e.What),
+			now != Written && slices.Contains([]deliverylog.Step{deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.NetworkBroken}, e.What):
 			now = HadFail
 		}
 	}
@@ -95,15 +97,15 @@ func (m *Message) CameAgain(at time.Duration) bool {
 }
 
 // Passing returns the first commit that passed a message for good: no earlier offset was committed after it.
-func (m *Message) Passing(partition int, offset int64) (first model.DeliveryEvent, found bool) {
+func (m *Message) Passing(partition int, offset int64) (first deliverylog.Event, found bool) {
 	for _, e := range m.OfLoop {
 		if e.Partition != partition {
 			continue
 		}
 		switch e.What {
-		case model.OffsetsReset:
+		case deliverylog.OffsetsReset:
 			found = false
-		case model.OffsetCommitted, model.UnseenCommit:
+		case deliverylog.OffsetCommitted, deliverylog.UnseenCommit:
 			if !found && e.Offset >= offset {
 				first, found = e, true
 			}
@@ -114,7 +116,7 @@ func (m *Message) Passing(partition int, offset int64) (first model.DeliveryEven
 
 // Racing returns the messages that different consumers handled at once, if the watched data lacks an effect.
 func Racing(all []*Message) (numbers map[int]bool) {
-	if !slices.ContainsFunc(all, func(m *Message) bool { return m.Has(model.ResultShort) }) {
+	if !slices.ContainsFunc(all, func(m *Message) bool { return m.Has(deliverylog.ResultShort) }) {
 		return nil
 	}
 	var deliveries []*Delivery
@@ -143,7 +145,7 @@ func Racing(all []*Message) (numbers map[int]bool) {
 }
 
 // committed notes that a worker has finished its deliveries of the message: it has committed an offset behind it.
-func (m *Message) committed(e *model.DeliveryEvent) {
+func (m *Message) committed(e *deliverylog.Event) {
 	m.isCommitted = m.OfLoop != nil
 	for _, d := range m.uncommitted {
 		if d.Worker == e.Worker && d.Returned == Never {
@@ -160,7 +162,7 @@ func endAtLastWork(all []*Message) {
 		for _, d := range m.Deliveries {
 			d.Returned = d.Begun
 			for _, e := range d.Events {
-				if e.What != model.CommittedEffect {
+				if e.What != deliverylog.CommittedEffect {
 					d.Returned = e.At
 				}
 			}
@@ -170,28 +172,28 @@ func endAtLastWork(all []*Message) {
 
 // HasCopies reports whether the message was published more than once.
 func (m *Message) HasCopies() bool {
-	first, _ := m.First(model.Published)
-	last, _ := m.Last(model.Published)
+	first, _ := m.First(deliverylog.Published)
+	last, _ := m.Last(deliverylog.Published)
 	return first != last
 }
 
 // RebalanceBefore returns the last rebalance of which the committing consumer has learned while it may have had the message.
 // A consumer that has since begun another message and done its work is past that rebalance.
-func (m *Message) RebalanceBefore(l *model.DeliveryLog, commit model.DeliveryEvent) (rebalance model.DeliveryEvent, found bool) {
-	published, _ := m.First(model.Published)
+func (m *Message) RebalanceBefore(l *deliverylog.Log, commit deliverylog.Event) (rebalance deliverylog.Event, found bool) {
+	published, _ := m.First(deliverylog.Published)
 	begunSince := map[int]bool{} // by message
 	for _, e := range l.Events {
 		if e.Worker != commit.Worker || e.At > commit.At {
 			continue
 		}
-		isWork := e.What == model.EffectApplied || e.What == model.KeyedEffect || e.Writes == model.Kept
+		isWork := e.What == deliverylog.EffectApplied || e.What == deliverylog.KeyedEffect || e.Writes == deliverylog.Kept
 		switch {
-		case e.What == model.Rebalance && e.At >= published.At:
+		case e.What == deliverylog.Rebalance && e.At >= published.At:
 			rebalance, found = e, true
 			clear(begunSince)
-		case e.What == model.Delivered && e.Message != m.Number:
+		case e.What == deliverylog.Delivered && e.Message != m.Number:
 			begunSince[e.Message] = true
-		case e.What == model.LoopStarted, isWork && begunSince[e.Message]:
+		case e.What == deliverylog.LoopStarted, isWork && begunSince[e.Message]:
 			found = false
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Delivery is one delivery of a message, as its log tells it.
@@ -19,11 +20,11 @@ type Delivery struct {
 	delay        time.Duration // see ExcusedByDelay
 	Returned     time.Duration // when it was acknowledged or failed; never: it crashed or did not return
 	Acknowledged bool
-	IsJob        bool // see [model.JobBegins]
+	IsJob        bool // see [deliverylog.JobBegins]
 	afterAck     bool // it began after the message was acknowledged
 	broken       []loggedFault
 	CutOff       time.Duration // when it lost its server, and so maybe its claim; never if it did not
-	Events       []model.DeliveryEvent
+	Events       []deliverylog.Event
 
 	mayHaveDeadConnection bool // see [deadConnections]
 	// agedAfterEffect has the moments at which time passed while the last thing that a job had done was its effect.
@@ -34,17 +35,17 @@ type Delivery struct {
 }
 
 // Last returns the delivery's last event of one of these kinds.
-func (d *Delivery) Last(steps ...model.DeliveryStep) (model.DeliveryEvent, bool) {
+func (d *Delivery) Last(steps ...deliverylog.Step) (deliverylog.Event, bool) {
 	for _, e := range slices.Backward(d.Events) {
 		if slices.Contains(steps, e.What) {
 			return e, true
 		}
 	}
-	return model.DeliveryEvent{}, false
+	return deliverylog.Event{}, false
 }
 
 // Has reports whether the delivery has an event of one of these kinds.
-func (d *Delivery) Has(steps ...model.DeliveryStep) bool {
+func (d *Delivery) Has(steps ...deliverylog.Step) bool {
 	_, found := d.Last(steps...)
 	return found
 }
@@ -56,10 +57,10 @@ func (d *Delivery) Overlaps(other *Delivery) bool {
 
 // stopped returns when the delivery crashed or returned. A job does not return, so after a shutdown its last event counts.
 func (d *Delivery) stopped() time.Duration {
-	if crash, found := d.Last(model.WorkerCrashed); found {
+	if crash, found := d.Last(deliverylog.WorkerCrashed); found {
 		return crash.At
 	}
-	if d.IsJob && d.Has(model.ContextEnded) {
+	if d.IsJob && d.Has(deliverylog.ContextEnded) {
 		return d.Events[len(d.Events)-1].At
 	}
 	return d.Returned
@@ -84,27 +85,27 @@ type Message struct {
 	Number     int
 	Deliveries map[int]*Delivery
 	Effects    []Effect
-	Expected   []string             // the names of its effects
-	Result     *model.DeliveryEvent // the first wrong result of the team's queries, or else a right one; nil: there are no queries
-	Forgotten  time.Duration        // the end of the dedup window; never: it did not end
-	Renews     bool                 // see [model.RenewsClaims]
-	Kind       string               // see [model.OfKind]
-	Overdue    string               // see [model.JobOverdue]
-	InLoop     bool                 // see [model.InLoop]
-	Half       bool                 // see [model.ResultHalf]
-	Aside      bool                 // the handler has moved it to a dead-letter table or topic
-	Disturbed  bool                 // the kit broke something, or two deliveries overlapped
+	Expected   []string           // the names of its effects
+	Result     *deliverylog.Event // the first wrong result of the team's queries, or else a right one; nil: there are no queries
+	Forgotten  time.Duration      // the end of the dedup window; never: it did not end
+	Renews     bool               // see [deliverylog.RenewsClaims]
+	Kind       string             // see [deliverylog.OfKind]
+	Overdue    string             // see [deliverylog.JobOverdue]
+	InLoop     bool               // see [deliverylog.InLoop]
+	Half       bool               // see [deliverylog.ResultHalf]
+	Aside      bool               // the handler has moved it to a dead-letter table or topic
+	Disturbed  bool               // the kit broke something, or two deliveries overlapped
 	LastError  string
 	GivenUp    bool
 	Hangs      bool
-	OfLoop     []model.DeliveryEvent // all events of the message, if a consume loop has read it
+	OfLoop     []deliverylog.Event // all events of the message, if a consume loop has read it
 	HasJob     bool
 	Facts      *Facts
 
-	Unacknowledged string // see [model.Unacknowledged]
-	HasUnusualKey  bool   // see [model.UnusualKey]
-	HasPlainKey    bool   // see [model.PlainKey]
-	ReusesKey      bool   // see [model.ReusedKey]
+	Unacknowledged string // see [deliverylog.Unacknowledged]
+	HasUnusualKey  bool   // see [deliverylog.UnusualKey]
+	HasPlainKey    bool   // see [deliverylog.PlainKey]
+	ReusesKey      bool   // see [deliverylog.ReusedKey]
 
 	RepeatIsExcused, MayBeLost bool     // an accepted risk has excused its repeat, or its loss
 	MayBeStuck                 bool     // an accepted cell has excused that it never ends
@@ -124,14 +125,18 @@ func (m *Message) InOrder() []*Delivery {
 
 // HadEffect reports whether the kit has counted or observed an effect.
 func (m *Message) HadEffect() bool {
-	return len(m.Effects) > 0 || (m.Result != nil && m.Result.What != model.ResultShort)
+	return len(m.Effects) > 0 || (m.Result != nil && m.Result.What != deliverylog.ResultShort)
 }
 
 // HasSurplus reports whether the watched data shows more than one effect.
-func (m *Message) HasSurplus() bool { return m.Result != nil && m.Result.What == model.ResultBeyond }
+func (m *Message) HasSurplus() bool {
+	return m.Result != nil && m.Result.What == deliverylog.ResultBeyond
+}
 
 // HasShortResult reports whether the watched data lacks an effect.
-func (m *Message) HasShortResult() bool { return m.Result != nil && m.Result.What == model.ResultShort }
+func (m *Message) HasShortResult() bool {
+	return m.Result != nil && m.Result.What == deliverylog.ResultShort
+}
 
 // HasHalfResult reports whether the watched data is as in the middle of a clean delivery.
 func (m *Message) HasHalfResult() bool { return m.Result != nil && m.Half }
@@ -140,14 +145,14 @@ func (m *Message) HasHalfResult() bool { return m.Result != nil && m.Half }
 func (m *Message) IsOfHandler() bool { return m.OfLoop == nil && !m.InLoop }
 
 // Read groups the events of a log by message.
-func Read(l *model.DeliveryLog) []*Message {
+func Read(l *deliverylog.Log) []*Message {
 	facts := FactsOf(l)
 	r := logReader{
 		facts:        facts,
 		isLoop:       l.OfLoop(),
-		renews:       l.Has(model.RenewsClaims),
+		renews:       l.Has(deliverylog.RenewsClaims),
 		shared:       sharedFaults{workers: map[int]*workerFaults{}, activeJobs: map[*Delivery]bool{}},
-		window:       afterWindow{isShared: facts.Has(model.ResultsShared)},
+		window:       afterWindow{isShared: facts.Has(deliverylog.ResultsShared)},
 		written:      map[effectID]Effect{},
 		lacksKey:     map[effectID]bool{},
 		disconnected: map[int]bool{},
@@ -188,14 +193,14 @@ type effectID struct {
 }
 
 // read applies one event. The event's message may keep the pointer.
-func (r *logReader) read(e *model.DeliveryEvent, line int) {
+func (r *logReader) read(e *deliverylog.Event, line int) {
 	r.dead.note(e)
 	switch e.What {
-	case model.CallRefused:
+	case deliverylog.CallRefused:
 		return // nothing was done
-	case model.ServerCrashed:
+	case deliverylog.ServerCrashed:
 		r.shared.serverCrashed(r.messages, e.At)
-	case model.TimePasses:
+	case deliverylog.TimePasses:
 		r.shared.timePassed(e.At)
 	}
 	if r.isLoop {
@@ -213,7 +218,7 @@ func (r *logReader) read(e *model.DeliveryEvent, line int) {
 		m.OfLoop = append(m.OfLoop, *e)
 	}
 	switch e.What {
-	case model.Delivered, model.JobBegins:
+	case deliverylog.Delivered, deliverylog.JobBegins:
 		r.deliveries++
 		d := m.begin(e, r.deliveries)
 		r.shared.begin(d, m.Number)
@@ -221,9 +226,9 @@ func (r *logReader) read(e *model.DeliveryEvent, line int) {
 		if !r.isLoop && r.disconnected[e.Worker] {
 			m.Disturbed = true
 		}
-	case model.NetworkBroken:
+	case deliverylog.NetworkBroken:
 		r.disconnected[e.Worker] = true
-	case model.WorkerCrashed:
+	case deliverylog.WorkerCrashed:
 		r.disconnected[e.Worker] = false
 	}
 	m.note(e)
@@ -241,35 +246,35 @@ func (r *logReader) message(number int) *Message {
 	return r.messages[number-1]
 }
 
-func (r *logReader) noteInDelivery(m *Message, d *Delivery, e *model.DeliveryEvent, line int) {
+func (r *logReader) noteInDelivery(m *Message, d *Delivery, e *deliverylog.Event, line int) {
 	d.note(e, line)
 	if d.IsJob {
 		r.shared.activeJobs[d] = true
 	}
 	id := effectID{e.Message, e.Delivery, e.Detail}
 	switch e.What {
-	case model.Acknowledged:
+	case deliverylog.Acknowledged:
 		m.finish(d, e.At, true)
 		r.dead.noteAcknowledged(d)
-	case model.HandlerError:
+	case deliverylog.HandlerError:
 		m.finish(d, e.At, false)
-	case model.KeyMissing:
+	case deliverylog.KeyMissing:
 		r.lacksKey[id] = true
-	case model.EffectApplied, model.KeyedEffect:
+	case deliverylog.EffectApplied, deliverylog.KeyedEffect:
 		m.Effects = append(m.Effects, Effect{
-			Name: e.Detail, At: e.At, Line: line, Of: e.Delivery, Keyed: e.What == model.KeyedEffect, LacksKey: r.lacksKey[id],
+			Name: e.Detail, At: e.At, Line: line, Of: e.Delivery, Keyed: e.What == deliverylog.KeyedEffect, LacksKey: r.lacksKey[id],
 		})
-	case model.EffectWritten:
+	case deliverylog.EffectWritten:
 		r.written[id] = Effect{At: e.At, Line: line}
-	case model.CommittedEffect:
+	case deliverylog.CommittedEffect:
 		w := r.written[id] // zero if the handler has executed the statement itself
 		m.Effects = append(m.Effects, Effect{Name: e.Detail, At: w.At, Line: w.Line, Of: e.Delivery, Transaction: true})
 	}
 }
 
-func (m *Message) begin(e *model.DeliveryEvent, number int) *Delivery {
+func (m *Message) begin(e *deliverylog.Event, number int) *Delivery {
 	d := &Delivery{Number: number, Worker: e.Worker, Begun: e.At, Returned: Never, CutOff: Never, sharedTo: math.MaxInt}
-	d.IsJob = e.What == model.JobBegins
+	d.IsJob = e.What == deliverylog.JobBegins
 	d.afterAck = m.isCommitted || (m.acks > 0 && !d.IsJob)
 	if d.IsJob {
 		m.HasJob = true
@@ -296,71 +301,71 @@ func (m *Message) finish(d *Delivery, at time.Duration, acknowledged bool) {
 	d.finish(at)
 }
 
-func (m *Message) note(e *model.DeliveryEvent) {
+func (m *Message) note(e *deliverylog.Event) {
 	if e.What.IsFault() {
 		m.Disturbed = true
 	}
 	switch e.What {
-	case model.OffsetCommitted, model.UnseenCommit:
+	case deliverylog.OffsetCommitted, deliverylog.UnseenCommit:
 		m.committed(e)
-	case model.HandlerError:
+	case deliverylog.HandlerError:
 		m.LastError = e.Detail
-	case model.EffectExpected:
+	case deliverylog.EffectExpected:
 		if !slices.Contains(m.Expected, e.Detail) {
 			m.Expected = append(m.Expected, e.Detail)
 		}
-	case model.ResultMatches, model.ResultShort, model.ResultBeyond:
-		if m.Result == nil || m.Result.What == model.ResultMatches {
+	case deliverylog.ResultMatches, deliverylog.ResultShort, deliverylog.ResultBeyond:
+		if m.Result == nil || m.Result.What == deliverylog.ResultMatches {
 			m.Result = e
 		}
-	case model.OfKind:
+	case deliverylog.OfKind:
 		m.Kind = e.Detail
-	case model.JobOverdue:
+	case deliverylog.JobOverdue:
 		m.Overdue = e.Detail
-	case model.Unacknowledged:
+	case deliverylog.Unacknowledged:
 		m.Unacknowledged = e.Detail
-	case model.InLoop:
+	case deliverylog.InLoop:
 		m.InLoop = true
-	case model.UnusualKey:
+	case deliverylog.UnusualKey:
 		m.HasUnusualKey = true
-		m.HasPlainKey = e.Detail == model.PlainKey
-	case model.ReusedKey:
+		m.HasPlainKey = e.Detail == deliverylog.PlainKey
+	case deliverylog.ReusedKey:
 		m.ReusesKey = true
-	case model.ResultHalf:
+	case deliverylog.ResultHalf:
 		m.Half = true
-	case model.WindowOver:
+	case deliverylog.WindowOver:
 		m.Forgotten = min(m.Forgotten, e.At)
-	case model.MessageAside, model.EndsElsewhere:
+	case deliverylog.MessageAside, deliverylog.EndsElsewhere:
 		m.Aside = true
-	case model.DeliveryIsStuck:
+	case deliverylog.DeliveryIsStuck:
 		m.Hangs = true
 		m.LastError = ""
-	case model.GivenUp:
+	case deliverylog.GivenUp:
 		m.GivenUp = true
 		// A real crash leaves no error that the code could save, so nobody knows what would have become of this message.
-		m.MayBeStuck = m.MayBeStuck || strings.Contains(m.LastError, model.ErrorOfCrash)
+		m.MayBeStuck = m.MayBeStuck || strings.Contains(m.LastError, deliverylog.ErrorOfCrash)
 	}
 }
 
-func (d *Delivery) note(e *model.DeliveryEvent, line int) {
+func (d *Delivery) note(e *deliverylog.Event, line int) {
 	switch e.What {
-	case model.Retried:
+	case deliverylog.Retried:
 		d.noteRetry(line)
-	case model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError:
-		if e.Detail != model.ProviderUnavailable { // an unavailable provider does not keep a worker from recording its effect
+	case deliverylog.WorkerCrashed, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError:
+		if e.Detail != deliverylog.ProviderUnavailable { // an unavailable provider does not keep a worker from recording its effect
 			d.broken = append(d.broken, loggedFault{at: e.At, line: line})
 		}
-	case model.NetworkBroken:
+	case deliverylog.NetworkBroken:
 		d.CutOff = min(d.CutOff, e.At)
 	}
 	d.Events = append(d.Events, *e)
 }
 
 // Has reports whether a message of a loop or a relay has an event of one of these kinds.
-func (m *Message) Has(steps ...model.DeliveryStep) bool { return m.Count(steps...) > 0 }
+func (m *Message) Has(steps ...deliverylog.Step) bool { return m.Count(steps...) > 0 }
 
 // Count counts those events.
-func (m *Message) Count(steps ...model.DeliveryStep) (n int) {
+func (m *Message) Count(steps ...deliverylog.Step) (n int) {
 	for _, e := range m.OfLoop {
 		if slices.Contains(steps, e.What) {
 			n++
@@ -370,29 +375,29 @@ func (m *Message) Count(steps ...model.DeliveryStep) (n int) {
 }
 
 // Last returns the last such event of the message.
-func (m *Message) Last(what model.DeliveryStep) (model.DeliveryEvent, bool) {
+func (m *Message) Last(what deliverylog.Step) (deliverylog.Event, bool) {
 	for _, e := range slices.Backward(m.OfLoop) {
 		if e.What == what {
 			return e, true
 		}
 	}
-	return model.DeliveryEvent{}, false
+	return deliverylog.Event{}, false
 }
 
 // First returns the first such event of the message.
-func (m *Message) First(what model.DeliveryStep) (model.DeliveryEvent, bool) {
+func (m *Message) First(what deliverylog.Step) (deliverylog.Event, bool) {
 	for _, e := range m.OfLoop {
 		if e.What == what {
 			return e, true
 		}
 	}
-	return model.DeliveryEvent{}, false
+	return deliverylog.Event{}, false
 }
 
 // AcceptedIn lists the risks that a log accepts.
-func AcceptedIn(l *model.DeliveryLog) (risks []model.Risk) {
+func AcceptedIn(l *deliverylog.Log) (risks []model.Risk) {
 	for _, e := range l.Events {
-		if e.What == model.RiskAccepted {
+		if e.What == deliverylog.RiskAccepted {
 			risks = append(risks, model.Risk(e.Detail))
 		}
 	}

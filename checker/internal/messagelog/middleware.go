@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // A middleware saves the response after the endpoint has had its effect. No status prevents a repeat if that save fails, because
@@ -19,12 +20,12 @@ func (m *Message) couldNotSave(r Repeat, lease time.Duration) bool {
 	case a.MayHaveFailedToConnect(), a.metFaultInSave(r):
 		return true
 	case b.Begun < a.Returned: // the first request was still at work, or had crashed
-		crash, hasCrashed := a.Last(model.WorkerCrashed)
+		crash, hasCrashed := a.Last(deliverylog.WorkerCrashed)
 		crashedAtWork := hasCrashed && crash.At <= min(a.Returned, r.Second.At)
 		return crashedAtWork || m.LostClaim(a, r.Second.At, lease) || m.LostClaim(b, r.First.At, lease)
 	}
 	// A store may refuse a save that comes after the lease. In memory, the log shows no request at all.
-	last, usesServer := a.Last(model.Statement)
+	last, usesServer := a.Last(deliverylog.Statement)
 	hasTriedToSave := !usesServer || last.At >= r.First.At
 	return hasTriedToSave && m.LostClaim(a, r.Second.At, lease)
 }
@@ -36,12 +37,12 @@ func (d *Delivery) metFaultInSave(r Repeat) bool {
 	var hit Step
 	for _, e := range d.Events {
 		switch {
-		case e.What == model.Statement && e.At < r.First.At:
-			beforeEffect = append(beforeEffect, Step{DeliveryEvent: e})
-		case e.What == model.Statement:
-			hit = Step{DeliveryEvent: e}
+		case e.What == deliverylog.Statement && e.At < r.First.At:
+			beforeEffect = append(beforeEffect, Step{Event: e})
+		case e.What == deliverylog.Statement:
+			hit = Step{Event: e}
 			hit.Detail = hit.Request() + " → " + model.NoReply // whatever has become of it
-		case slices.Contains([]model.DeliveryStep{model.LostRequest, model.LostReply, model.ServerError}, e.What):
+		case slices.Contains([]deliverylog.Step{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError}, e.What):
 			isOfSave := hit.MayWrite() || hit.ControlsTransaction() || hit.TouchesAny(beforeEffect)
 			if isOfSave && e.At <= r.Second.At && d.brokenBetween(e.At, e.At) {
 				return true

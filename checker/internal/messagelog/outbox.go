@@ -6,20 +6,20 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // IsSentByWriter reports whether the process that wrote the event has also sent it.
 func (e *OutboxEvent) IsSentByWriter() bool {
-	return slices.ContainsFunc(e.OfLoop, func(step model.DeliveryEvent) bool {
-		return step.What == model.PublishSent && step.Worker == e.Writer
+	return slices.ContainsFunc(e.OfLoop, func(step deliverylog.Event) bool {
+		return step.What == deliverylog.PublishSent && step.Worker == e.Writer
 	})
 }
 
 // IsSentByRelay reports whether another process than its writer has sent the event.
 func (e *OutboxEvent) IsSentByRelay() bool {
-	return slices.ContainsFunc(e.OfLoop, func(step model.DeliveryEvent) bool {
-		return step.What == model.PublishSent && step.Worker != e.Writer
+	return slices.ContainsFunc(e.OfLoop, func(step deliverylog.Event) bool {
+		return step.What == deliverylog.PublishSent && step.Worker != e.Writer
 	})
 }
 
@@ -28,28 +28,28 @@ type OutboxEvent struct {
 	Message
 	Key    string
 	Writer int
-	Write  int                        // its number among all writes, from 1
-	Lines  map[model.DeliveryStep]int // the line of its first step of each kind in the log, or 0
+	Write  int                      // its number among all writes, from 1
+	Lines  map[deliverylog.Step]int // the line of its first step of each kind in the log, or 0
 	Copies []Publication
 }
 
 // Publication is one copy of an event at the broker.
 type Publication struct {
-	model.DeliveryEvent
+	deliverylog.Event
 	Ids map[string]string
 }
 
 // OutboxEventsOf reads the log of a relay. The events are in the order of their numbers.
-func OutboxEventsOf(l *model.DeliveryLog) []*OutboxEvent {
+func OutboxEventsOf(l *deliverylog.Log) []*OutboxEvent {
 	byNumber := map[int]*OutboxEvent{}
 	for line, step := range l.Events {
-		if step.What == model.Delivered {
+		if step.What == deliverylog.Delivered {
 			byNumber[step.Message] = &OutboxEvent{
 				Message: Message{Number: step.Message},
 				Key:     step.Detail,
 				Writer:  step.Worker,
 				Write:   len(byNumber) + 1,
-				Lines:   map[model.DeliveryStep]int{},
+				Lines:   map[deliverylog.Step]int{},
 			}
 		}
 		e := byNumber[step.Message]
@@ -61,9 +61,9 @@ func OutboxEventsOf(l *model.DeliveryLog) []*OutboxEvent {
 			e.Lines[step.What] = line
 		}
 		switch {
-		case step.What == model.EndsPublished:
+		case step.What == deliverylog.EndsPublished:
 			e.Copies = append(e.Copies, Publication{step, map[string]string{}})
-		case step.What == model.PublishedAs && len(e.Copies) > 0:
+		case step.What == deliverylog.PublishedAs && len(e.Copies) > 0:
 			name, value, _ := strings.Cut(step.Detail, "=")
 			e.Copies[len(e.Copies)-1].Ids[name] = value
 		}
@@ -84,14 +84,14 @@ func (e *OutboxEvent) FirstIn(topic string) *Publication {
 // IsPassed reports whether the relay seems to have skipped the event: no fault hit it, and the relay has published another event
 // whose write began later and committed earlier.
 func (e *OutboxEvent) IsPassed(all []*OutboxEvent) bool {
-	if e.Has(model.WorkerCrashed, model.PublishRefused, model.PublishSent) {
+	if e.Has(deliverylog.WorkerCrashed, deliverylog.PublishRefused, deliverylog.PublishSent) {
 		return false
 	}
 	if slices.ContainsFunc(all, (*OutboxEvent).IsSentByWriter) {
 		return false
 	}
 	return slices.ContainsFunc(all, func(other *OutboxEvent) bool {
-		beganLater := other.Lines[model.Delivered] > e.Lines[model.Delivered]
-		return beganLater && len(other.Copies) > 0 && other.Lines[model.EventCommitted] < e.Lines[model.EventCommitted]
+		beganLater := other.Lines[deliverylog.Delivered] > e.Lines[deliverylog.Delivered]
+		return beganLater && len(other.Copies) > 0 && other.Lines[deliverylog.EventCommitted] < e.Lines[deliverylog.EventCommitted]
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file says when a repeated effect is forgiven: only for a cause that the log shows.
@@ -77,7 +77,7 @@ func (m *Message) isUnavoidableIf(afterAck bool, r Repeat, lease time.Duration) 
 		secondWasCutOff := b.Begun < first.At && b.CutOff <= second.At
 		markWasHeld := a != b && a.wasHeldAtMark(first.At, second.At)
 		return a.brokenBetween(first.At, second.At) || a.CutOff <= second.At || secondWasCutOff || markWasHeld
-	case m.Facts.Has(model.OfMiddleware):
+	case m.Facts.Has(deliverylog.OfMiddleware):
 		return m.couldNotSave(r, lease)
 	case afterAck:
 		return false
@@ -95,7 +95,7 @@ func (m *Message) isUnavoidableIf(afterAck bool, r Repeat, lease time.Duration) 
 // the requests of jobs while it ages their claims, so that hold has outlasted the lease.
 func (d *Delivery) wasHeldAtMark(from, to time.Duration) bool {
 	return slices.ContainsFunc(d.agedAfterEffect, func(aged time.Duration) bool {
-		followsPause := func(e model.DeliveryEvent) bool { return e.What == model.Statement && aged <= e.At && e.At <= to }
+		followsPause := func(e deliverylog.Event) bool { return e.What == deliverylog.Statement && aged <= e.At && e.At <= to }
 		return from <= aged && slices.ContainsFunc(d.Events, followsPause)
 	})
 }
@@ -104,13 +104,13 @@ var HTTPRequest = regexp.MustCompile(`^[A-Z]+ (/|$)`)
 
 // IsOfProvider takes the detail of a broken request, and reports whether that went to another system than the store.
 func IsOfProvider(detail string) bool {
-	return detail == model.ProviderUnavailable || detail == model.ResponseOfEffect || HTTPRequest.MatchString(detail)
+	return detail == deliverylog.ProviderUnavailable || detail == deliverylog.ResponseOfEffect || HTTPRequest.MatchString(detail)
 }
 
 // missedResponse reports whether the delivery lost a provider's response in this time. Otherwise it knew of its effect.
 func (d *Delivery) missedResponse(from, to time.Duration) bool {
-	return slices.ContainsFunc(d.Events, func(e model.DeliveryEvent) bool {
-		if e.What != model.LostReply || e.At < from || e.At > to {
+	return slices.ContainsFunc(d.Events, func(e deliverylog.Event) bool {
+		if e.What != deliverylog.LostReply || e.At < from || e.At > to {
 			return false
 		}
 		return e.Detail == "" || IsOfProvider(e.Detail)
@@ -124,7 +124,7 @@ func (d *Delivery) RepeatsNoStatement(from, to time.Duration) bool {
 	for _, e := range d.Events {
 		text, _, _ := strings.Cut(e.Detail, " → ")
 		switch {
-		case e.What != model.Statement || HTTPRequest.MatchString(text) || e.At > to:
+		case e.What != deliverylog.Statement || HTTPRequest.MatchString(text) || e.At > to:
 			continue
 		case e.At < from:
 			earlier = append(earlier, text)
@@ -154,7 +154,7 @@ func (d *Delivery) LeaseEnd(lease time.Duration) time.Duration {
 }
 
 // ExcusedByDelay reports whether a repeat would count if each delivery had been faster by this delay.
-func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
+func ExcusedByDelay(l *deliverylog.Log, delay time.Duration) bool {
 	for _, m := range Read(l) {
 		before, _ := m.Repeats(l.Lease)
 		for _, d := range m.Deliveries {
@@ -169,8 +169,8 @@ func ExcusedByDelay(l *model.DeliveryLog, delay time.Duration) bool {
 
 // IsOnlySlow reports whether the one excuse for a repeat is that the work outlasted the lease. The kit held nothing, and both
 // deliveries began within the lease, so the log cannot tell a takeover from a missing claim.
-func (m *Message) IsOnlySlow(l *model.DeliveryLog) bool {
-	if m.Facts.hasFault || m.Facts.Has(model.TimePasses) || m.Facts.Has(model.MayRepeat) {
+func (m *Message) IsOnlySlow(l *deliverylog.Log) bool {
+	if m.Facts.hasFault || m.Facts.Has(deliverylog.TimePasses) || m.Facts.Has(deliverylog.MayRepeat) {
 		return false
 	}
 	for k, second := range m.Effects {

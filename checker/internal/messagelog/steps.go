@@ -8,15 +8,16 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/sqltext"
 )
 
 // Step is an event of a log, with what became of its write. Package tell adds its text and its marks, on which no verdict rests.
 type Step struct {
-	model.DeliveryEvent // of a loop: a delivery has the offset of its message, too
-	Text                string
-	IsEffect            bool // an effect that really happened
-	IsWrong             bool // the commit that lost the message
+	deliverylog.Event // of a loop: a delivery has the offset of its message, too
+	Text              string
+	IsEffect          bool // an effect that really happened
+	IsWrong           bool // the commit that lost the message
 	// IsEvidence says that the verdict rests on this statement or failed effect. Only the story of a violation sets it.
 	IsEvidence bool
 	// IsCheck says that the kit only delivered the message once more, and that nothing happened.
@@ -28,15 +29,15 @@ type Step struct {
 	// Folds is set if the event stands for further rounds of so many events before it. It has the time of the last one.
 	Folds int
 
-	Fate    model.Writes // what became of its write in the end
-	Outside int          // the transaction that the delivery had open on another connection
+	Fate    deliverylog.Writes // what became of its write in the end
+	Outside int                // the transaction that the delivery had open on another connection
 }
 
 // Steps returns a step for each event of a log.
-func Steps(l *model.DeliveryLog) []Step {
+func Steps(l *deliverylog.Log) []Step {
 	steps := make([]Step, len(l.Events))
 	for i, e := range l.Events {
-		steps[i].DeliveryEvent = e
+		steps[i].Event = e
 	}
 	followTransactions(steps)
 	return steps
@@ -44,13 +45,13 @@ func Steps(l *model.DeliveryLog) []Step {
 
 // Request is the text of a statement, without its reply.
 func (e *Step) Request() string {
-	request, _ := requestAndReply(&e.DeliveryEvent)
+	request, _ := requestAndReply(&e.Event)
 	return request
 }
 
 // Reply is the summary of a statement's reply.
 func (e *Step) Reply() string {
-	_, reply := requestAndReply(&e.DeliveryEvent)
+	_, reply := requestAndReply(&e.Event)
 	return reply
 }
 
@@ -65,7 +66,7 @@ func (e *Step) Verb() string {
 
 // IsRequest reports whether the step is a request to the database, and not to a provider.
 func (e *Step) IsRequest() bool {
-	return e.What == model.Statement && !HTTPRequest.MatchString(e.Request())
+	return e.What == deliverylog.Statement && !HTTPRequest.MatchString(e.Request())
 }
 
 // IsSQL tells SQL from a command of Redis.
@@ -78,7 +79,7 @@ func (e *Step) IsSQL() bool {
 // counts unless it only reads or has found nothing.
 func (e *Step) IsChange() bool {
 	if !e.IsRequest() || e.IsSQL() {
-		return e.Fate == model.Kept
+		return e.Fate == deliverylog.Kept
 	}
 	return !ReadsRedis.MatchString(e.Verb()) && !e.FoundNothing()
 }
@@ -196,15 +197,15 @@ var (
 )
 
 // requestAndReply splits the detail of a statement.
-func requestAndReply(e *model.DeliveryEvent) (request, reply string) {
+func requestAndReply(e *deliverylog.Event) (request, reply string) {
 	request, reply, _ = strings.Cut(e.Detail, " → ")
 	return request, reply
 }
 
 // IsWrite reports whether an event is an SQL statement that may have changed a row.
-func IsWrite(e *model.DeliveryEvent) bool {
+func IsWrite(e *deliverylog.Event) bool {
 	request, reply := requestAndReply(e)
-	return e.What == model.Statement && !changesNothing.MatchString(reply) && sqltext.FirstWrite(request).Table != ""
+	return e.What == deliverylog.Statement && !changesNothing.MatchString(reply) && sqltext.FirstWrite(request).Table != ""
 }
 
 // Line is the text with all that belongs to it, such as "c2 tx1: DELETE FROM jobs → DELETE 1 [rolled back]".
@@ -214,7 +215,7 @@ func (e *Step) Line() string {
 		line = e.Via + ": " + line
 	}
 	if e.Remark != "" {
-		line += " [" + strings.Replace(e.Remark, string(model.Kept), "committed", 1) + "]"
+		line += " [" + strings.Replace(e.Remark, string(deliverylog.Kept), "committed", 1) + "]"
 	}
 	return line
 }

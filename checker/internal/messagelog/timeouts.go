@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Code cannot tell why it has got a timeout, and handles it like some other error. So the cell of that error covers the timeout, too.
@@ -11,9 +12,9 @@ import (
 // CausesLikeTimeoutOf returns the causes for which a delivery may have taken a timeout.
 func (m *Message) CausesLikeTimeoutOf(d *Delivery) Causes {
 	switch {
-	case d.Has(model.TimesOut) && d.Has(model.ContextEnded):
+	case d.Has(deliverylog.TimesOut) && d.Has(deliverylog.ContextEnded):
 		return Causes{model.FailedWork, model.StoreError}
-	case m.WasSlow(d) && !d.Has(model.EffectApplied, model.KeyedEffect, model.EffectWritten):
+	case m.WasSlow(d) && !d.Has(deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten):
 		return Causes{model.FailedWork}
 	case m.SavedNothingAfterSlowWork(d):
 		return Causes{model.Shutdown}
@@ -25,19 +26,19 @@ func (m *Message) CausesLikeTimeoutOf(d *Delivery) Causes {
 // refused meanwhile does not count.
 func (m *Message) WasSlow(d *Delivery) bool {
 	isRival := func(other *Delivery) bool {
-		return d.racesWith(other) && other.Has(model.Acknowledged, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+		return d.racesWith(other) && other.Has(deliverylog.Acknowledged, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten)
 	}
 	hasFault := slices.ContainsFunc(m.CausesOf(d), func(c model.Cause) bool { return c != model.Race })
-	hasPaused := d.Has(model.StandsBefore) && slices.ContainsFunc(m.Facts.Pauses, d.isHeldAt)
+	hasPaused := d.Has(deliverylog.StandsBefore) && slices.ContainsFunc(m.Facts.Pauses, d.isHeldAt)
 	return hasPaused && !hasFault && !slices.ContainsFunc(m.InOrder(), isRival)
 }
 
 // SavedNothingAfterSlowWork reports whether a delivery has used a server before its slow effect, and has written nothing after it.
 func (m *Message) SavedNothingAfterSlowWork(d *Delivery) bool {
-	effect, hasEffect := d.Last(model.EffectApplied, model.KeyedEffect)
-	isLaterWrite := func(e model.DeliveryEvent) bool {
-		request := Step{DeliveryEvent: e}
+	effect, hasEffect := d.Last(deliverylog.EffectApplied, deliverylog.KeyedEffect)
+	isLaterWrite := func(e deliverylog.Event) bool {
+		request := Step{Event: e}
 		return e.At > effect.At && request.MayWrite() && !HTTPRequest.MatchString(request.Request())
 	}
-	return hasEffect && m.WasSlow(d) && d.Has(model.Statement) && !slices.ContainsFunc(d.Events, isLaterWrite)
+	return hasEffect && m.WasSlow(d) && d.Has(deliverylog.Statement) && !slices.ContainsFunc(d.Events, isLaterWrite)
 }

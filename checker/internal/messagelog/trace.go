@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Trace is a delivery with its steps.
@@ -55,21 +55,21 @@ func (t Trace) Changes(from, until time.Duration) []Step {
 }
 
 // StepHitBy returns the request or the effect whose error the code got from a fault. The log has such a fault right after its request.
-func (t Trace) StepHitBy(fault model.DeliveryEvent) Step {
+func (t Trace) StepHitBy(fault deliverylog.Event) Step {
 	switch {
-	case fault.What == model.EffectFails:
-		return Step{DeliveryEvent: fault}
-	case fault.Detail == model.ProviderUnavailable:
+	case fault.What == deliverylog.EffectFails:
+		return Step{Event: fault}
+	case fault.Detail == deliverylog.ProviderUnavailable:
 		return Step{}
-	case isOneOf(fault.What, model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply), endsContextAtRequest(fault):
-		return Last(t.Where(func(e *Step) bool { return e.What == model.Statement && e.At <= fault.At }))
+	case isOneOf(fault.What, deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply), endsContextAtRequest(fault):
+		return Last(t.Where(func(e *Step) bool { return e.What == deliverylog.Statement && e.At <= fault.At }))
 	}
 	return Step{}
 }
 
-func endsContextAtRequest(e model.DeliveryEvent) bool {
-	namesRequest := strings.HasPrefix(e.Detail, model.DuringRequest) || strings.HasPrefix(e.Detail, model.AfterReply)
-	return e.What == model.ContextEnded && namesRequest
+func endsContextAtRequest(e deliverylog.Event) bool {
+	namesRequest := strings.HasPrefix(e.Detail, deliverylog.DuringRequest) || strings.HasPrefix(e.Detail, deliverylog.AfterReply)
+	return e.What == deliverylog.ContextEnded && namesRequest
 }
 
 // Unlocks reports whether a request deletes a key of Redis that the delivery has set. A script is taken to do so if it follows the

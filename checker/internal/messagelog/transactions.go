@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file follows the SQL transactions of a log, to say which writes were kept.
@@ -26,7 +26,7 @@ type transaction struct {
 }
 
 // end sets the fate of t.writes[from:] and drops them. An empty fate means that it is unknown.
-func (t *transaction) end(from int, fate model.Writes) {
+func (t *transaction) end(from int, fate deliverylog.Writes) {
 	from = min(from, len(t.writes))
 	for _, write := range t.writes[from:] {
 		write.Fate = fate
@@ -35,13 +35,13 @@ func (t *transaction) end(from int, fate model.Writes) {
 }
 
 func (t *transaction) follow(e *Step) {
-	if IsWrite(&e.DeliveryEvent) {
+	if IsWrite(&e.Event) {
 		t.writes = append(t.writes, e)
 	}
 	last := len(t.savepoints) - 1
 	switch {
 	case strings.HasPrefix(e.Reply(), mySQLDeadlock):
-		t.end(0, model.RolledBack)
+		t.end(0, deliverylog.RolledBack)
 	case e.Writes == "" && (e.HasWord("COMMIT") || e.Verb() == "END"): // the log does not show whether the commit has worked
 		t.end(0, "")
 	case strings.HasPrefix(e.Reply(), "error ") || !e.IsAnswered():
@@ -51,7 +51,7 @@ func (t *transaction) follow(e *Step) {
 	case e.Verb() == "RELEASE" && last >= 0:
 		t.savepoints = t.savepoints[:last]
 	case e.HasWord("ROLLBACK") && e.Writes == "" && last >= 0: // it may go back to any of them
-		t.end(t.savepoints[last], model.RolledBack)
+		t.end(t.savepoints[last], deliverylog.RolledBack)
 		t.end(t.savepoints[0], "")
 	case e.HasWord("ROLLBACK") && e.Writes == "":
 		t.end(0, "")
@@ -72,15 +72,15 @@ func followTransactions(steps []Step) {
 	for i := range steps {
 		e := &steps[i]
 		switch {
-		case e.What == model.WorkerCrashed:
+		case e.What == deliverylog.WorkerCrashed:
 			tracker.rollBackAbandoned(e.Worker)
-		case e.What == model.ServerCrashed:
+		case e.What == deliverylog.ServerCrashed:
 			for worker := range tracker.abandoned {
 				tracker.rollBackAbandoned(worker)
 			}
-		case e.What == model.Statement && e.Transaction == 0:
+		case e.What == deliverylog.Statement && e.Transaction == 0:
 			followSingleStatement(e, tracker.openOf(DeliveryOfEvent(e)))
-		case e.What == model.Statement:
+		case e.What == deliverylog.Statement:
 			tracker.follow(e, lastLine[e.Transaction] == i)
 		}
 	}
@@ -96,7 +96,7 @@ type transactionTracker struct {
 
 func (tr *transactionTracker) rollBackAbandoned(worker int) {
 	for _, t := range tr.abandoned[worker] {
-		t.end(0, model.RolledBack)
+		t.end(0, deliverylog.RolledBack)
 		delete(tr.open, t.number)
 	}
 	delete(tr.abandoned, worker)
@@ -141,16 +141,16 @@ func clearDoubtfulRollbacks(steps []Step) {
 	lastMet := map[insert]time.Duration{}
 	for i := range steps {
 		e := &steps[i]
-		if e.Fate == model.Kept {
+		if e.Fate == deliverylog.Kept {
 			isKept[e.Request()] = true
 		}
-		if e.What == model.Statement && (strings.HasPrefix(e.Reply(), "OK, 0 rows") || strings.HasPrefix(e.Reply(), MySQLDuplicateKey)) {
+		if e.What == deliverylog.Statement && (strings.HasPrefix(e.Reply(), "OK, 0 rows") || strings.HasPrefix(e.Reply(), MySQLDuplicateKey)) {
 			lastMet[insert{e.Message, e.Request()}] = e.At
 		}
 	}
 	for i := range steps {
 		e := &steps[i]
-		if e.Fate != model.RolledBack || e.Verb() != "INSERT" || !strings.HasPrefix(e.Reply(), "OK") {
+		if e.Fate != deliverylog.RolledBack || e.Verb() != "INSERT" || !strings.HasPrefix(e.Reply(), "OK") {
 			continue
 		}
 		if lastMet[insert{e.Message, e.Request()}] > e.At && !isKept[e.Request()] {
@@ -161,7 +161,7 @@ func clearDoubtfulRollbacks(steps []Step) {
 
 // followSingleStatement handles a statement outside any transaction. It notes if the delivery had a transaction open meanwhile.
 func followSingleStatement(e *Step, open []*transaction) {
-	if !IsWrite(&e.DeliveryEvent) || e.Writes == "" {
+	if !IsWrite(&e.Event) || e.Writes == "" {
 		return
 	}
 	e.Fate = e.Writes

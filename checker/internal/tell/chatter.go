@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file folds the statements that say nothing about a verdict. Only the text of a failure does so; the page and the
@@ -32,9 +32,9 @@ func foldChatter(story []messagelog.Step, reason *Violation) (folded []messagelo
 			i++
 			continue
 		}
-		fold := model.DeliveryEvent{At: first.At, Message: first.Message, Delivery: first.Delivery, Worker: first.Worker}
+		fold := deliverylog.Event{At: first.At, Message: first.Message, Delivery: first.Delivery, Worker: first.Worker}
 		text := fmt.Sprintf("… %d statements left out: set-up and bookkeeping", n)
-		folded = append(folded, messagelog.Step{DeliveryEvent: fold, Text: text})
+		folded = append(folded, messagelog.Step{Event: fold, Text: text})
 		i += n
 	}
 	return folded
@@ -99,11 +99,11 @@ func findDisturbed(story []messagelog.Step) map[int]bool {
 		e := &story[i]
 		of := messagelog.DeliveryOfEvent(e)
 		switch {
-		case e.What == model.Statement:
+		case e.What == deliverylog.Statement:
 			disturbed[i] = faultSince[of]
 			latest[of] = i
 			faultSince[of] = false
-		case e.What.IsFault(), e.What == model.WaitsForLock:
+		case e.What.IsFault(), e.What == deliverylog.WaitsForLock:
 			if before, found := latest[of]; found {
 				disturbed[before] = true
 			}
@@ -153,7 +153,7 @@ func newChatterRules(story []messagelog.Step) *chatterRules {
 // note learns which keys the story reads and writes. A write counts as a read, too, if it has a condition, or if it
 // stands alone and its reply tells whether the member was there.
 func (r *chatterRules) note(e *messagelog.Step) {
-	if e.What == model.JobBegins {
+	if e.What == deliverylog.JobBegins {
 		r.isJob[messagelog.DeliveryOfEvent(e)] = true
 	}
 	if !e.IsRequest() || isSurelySQL(e) {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // DrawStory returns the steps of a violation as a picture, with one column for each worker.
-func DrawStory(l *model.DeliveryLog, reason *Violation) string {
+func DrawStory(l *deliverylog.Log, reason *Violation) string {
 	who := "worker"
-	if l.OfLoop() || l.Has(model.InLoop) {
+	if l.OfLoop() || l.Has(deliverylog.InLoop) {
 		who = "consumer"
 	} else if l.OfRelay() {
 		who = "process"
@@ -46,9 +46,9 @@ func countCommitted(b *strings.Builder, events []messagelog.Step) {
 	written, committed := 0, 0
 	for _, e := range events {
 		switch e.What {
-		case model.EffectWritten:
+		case deliverylog.EffectWritten:
 			written++
-		case model.CommittedEffect:
+		case deliverylog.CommittedEffect:
 			committed++
 		}
 	}
@@ -91,7 +91,7 @@ func rowOfEvent(e *messagelog.Step, blamed string) row {
 	if isInOtherFile && !e.IsRequest() && !e.IsEvidence { // the test's call of the effect would only widen each row
 		r.source = ""
 	}
-	if e.What == model.TimePasses { // for all workers
+	if e.What == deliverylog.TimePasses { // for all workers
 		r.worker = 0
 	}
 	shown := *e

@@ -7,11 +7,12 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // markEvidence marks the steps that a verdict rests on: those that its text quotes or blames, those that made an effect twice, and
 // those that a fault has hit.
-func markEvidence(story []messagelog.Step, l *model.DeliveryLog, reason *Violation) {
+func markEvidence(story []messagelog.Step, l *deliverylog.Log, reason *Violation) {
 	var repeated []messagelog.Step
 	if reason.Invariant == model.AtMostOneEffect {
 		repeated = repeatedWrites(story, l, reason.MessageID)
@@ -39,14 +40,14 @@ func brokenSteps(story []messagelog.Step) (broken []*messagelog.Step) {
 	for i := range story {
 		e := &story[i]
 		switch e.What {
-		case model.Statement:
+		case deliverylog.Statement:
 			before[e.Worker] = e
-		case model.EffectFails, model.EffectPanics:
+		case deliverylog.EffectFails, deliverylog.EffectPanics:
 			if e.Source != "" {
 				broken = append(broken, e)
 			}
-		case model.LostRequest, model.LostReply, model.LostLastReply, model.ServerError:
-			if hit := before[e.Worker]; hit != nil && e.Detail != model.ProviderUnavailable {
+		case deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError:
+			if hit := before[e.Worker]; hit != nil && e.Detail != deliverylog.ProviderUnavailable {
 				broken = append(broken, hit)
 			}
 			delete(before, e.Worker)
@@ -59,10 +60,10 @@ func brokenSteps(story []messagelog.Step) (broken []*messagelog.Step) {
 //
 // The log does not tell which statements change watched data. So each change counts that was kept twice, unless some of those
 // write the table after which the watch is named.
-func repeatedWrites(story []messagelog.Step, l *model.DeliveryLog, message string) []messagelog.Step {
+func repeatedWrites(story []messagelog.Step, l *deliverylog.Log, message string) []messagelog.Step {
 	changes := slices.DeleteFunc(slices.Clone(story), func(e messagelog.Step) bool { return !isChangeFor(&e, message) })
-	beyond := slices.IndexFunc(l.Events, func(e model.DeliveryEvent) bool {
-		return e.What == model.ResultBeyond && wording.MessageName(e.Message) == message
+	beyond := slices.IndexFunc(l.Events, func(e deliverylog.Event) bool {
+		return e.What == deliverylog.ResultBeyond && wording.MessageName(e.Message) == message
 	})
 	if beyond < 0 {
 		return slices.DeleteFunc(changes, func(e messagelog.Step) bool {

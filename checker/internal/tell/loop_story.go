@@ -6,16 +6,16 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // loopStory returns the events of a loop's message, of its consumers, and of the other messages that matter for it.
-func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
+func loopStory(l *deliverylog.Log, message string) []messagelog.Step {
 	told, all := Events(l), messagelog.Read(l)
 	isOwn := func(e *messagelog.Step) bool { return wording.MessageName(e.Message) == message }
 	told = eachCommitOnce(told, isOwn)
 	matters := messagesThatMatter(told, all, message)
-	hasOrderlyStop := l.Has(model.StopsCleanly) && l.Has(model.ContextEnded)
+	hasOrderlyStop := l.Has(deliverylog.StopsCleanly) && l.Has(deliverylog.ContextEnded)
 	rebalance := rebalanceThatMatters(l, all, message)
 	terms := TermsOf(l)
 
@@ -23,8 +23,8 @@ func loopStory(l *model.DeliveryLog, message string) []messagelog.Step {
 	for _, e := range told {
 		switch {
 		case isOwn(&e), e.What.OfWorker():
-		case e.DeliveryEvent == rebalance, e.What == model.TopicMissing:
-		case hasOrderlyStop && e.What == model.OffsetCommitted: // the last commit before the stop may be too low
+		case e.Event == rebalance, e.What == deliverylog.TopicMissing:
+		case hasOrderlyStop && e.What == deliverylog.OffsetCommitted: // the last commit before the stop may be too low
 		case e.IsUnowned && matters[e.Message]:
 		case matters[e.Message] && (e.Delivery > 0 || isBreakage(&e)):
 			nameMessage(&e, all[e.Message-1], terms)
@@ -53,7 +53,7 @@ func eachCommitOnce(told []messagelog.Step, isOwn func(*messagelog.Step) bool) (
 }
 
 func isSameCommit(a, b *messagelog.Step) bool {
-	isCommit := a.What == model.OffsetCommitted || a.What == model.UnseenCommit
+	isCommit := a.What == deliverylog.OffsetCommitted || a.What == deliverylog.UnseenCommit
 	isSamePlace := a.Partition == b.Partition && a.Offset == b.Offset
 	isSameAct := a.What == b.What && a.Worker == b.Worker
 	return isCommit && isSamePlace && isSameAct
@@ -76,9 +76,9 @@ func messagesThatMatter(told []messagelog.Step, all []*messagelog.Message, messa
 }
 
 // rebalanceThatMatters returns the one that came before the commit which lost the message, or else the zero event.
-func rebalanceThatMatters(l *model.DeliveryLog, all []*messagelog.Message, message string) model.DeliveryEvent {
+func rebalanceThatMatters(l *deliverylog.Log, all []*messagelog.Message, message string) deliverylog.Event {
 	for _, m := range all {
-		passed, isPassed := m.Last(model.EndsPassed)
+		passed, isPassed := m.Last(deliverylog.EndsPassed)
 		commit, isCommitted := m.Passing(passed.Partition, passed.Offset)
 		if wording.MessageName(m.Number) != message || !isPassed || !isCommitted {
 			continue
@@ -87,16 +87,16 @@ func rebalanceThatMatters(l *model.DeliveryLog, all []*messagelog.Message, messa
 			return rebalance
 		}
 	}
-	return model.DeliveryEvent{}
+	return deliverylog.Event{}
 }
 
 func isPublishedAt(e, commit *messagelog.Step) bool {
-	return e.What == model.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
+	return e.What == deliverylog.Published && e.Partition == commit.Partition && e.Offset == commit.Offset
 }
 
 // isBreakage reports whether the plan has broken a delivery or a message.
 func isBreakage(e *messagelog.Step) bool {
-	return (e.What.IsFault() || e.What == model.NeverWorks) && e.Detail != model.EndOfTest
+	return (e.What.IsFault() || e.What == deliverylog.NeverWorks) && e.Detail != deliverylog.EndOfTest
 }
 
 // nameMessage says to which other message a step belongs, unless its text has an offset. A read gets no name, because the log
@@ -106,8 +106,8 @@ func nameMessage(e *messagelog.Step, m *messagelog.Message, terms Terms) {
 	if e.IsRequest() && !isWrite {
 		return
 	}
-	published, found := m.First(model.Published)
-	showsOffset := e.What == model.Delivered || e.What.HasOffset()
+	published, found := m.First(deliverylog.Published)
+	showsOffset := e.What == deliverylog.Delivered || e.What.HasOffset()
 	if found && e.Text != "" && !showsOffset {
 		e.Text = fmt.Sprintf("for %s %d: %s", terms.Offset, published.Offset, e.Text)
 	}

@@ -1,20 +1,18 @@
 package tell
 
-import (
-	"github.com/effectonce/effectonce/model"
-)
+import "github.com/effectonce/effectonce/model/deliverylog"
 
 // Terms are the words for a consume loop. A loop commits offsets or acknowledges single messages, and its log has the broker's own
 // words for the rest.
 type Terms struct {
-	model.BrokerWords
+	deliverylog.BrokerWords
 	Offset, Commit, CommitOffset string
 }
 
 // TermsOf returns the words for the loop of a log.
-func TermsOf(l *model.DeliveryLog) Terms {
-	if l.Has(model.AcksMessages) {
-		neutral := model.BrokerWords{
+func TermsOf(l *deliverylog.Log) Terms {
+	if l.Has(deliverylog.AcksMessages) {
+		neutral := deliverylog.BrokerWords{
 			Topic:        "stream",
 			SessionOver:  "its ack timeout runs out",
 			AfterFailure: "An acknowledged message never comes again. After an error, give it back to the broker.",
@@ -24,7 +22,7 @@ func TermsOf(l *model.DeliveryLog) Terms {
 		}
 		return Terms{BrokerWords: l.Words(neutral), Offset: "message", Commit: "acknowledge", CommitOffset: "acknowledge it"}
 	}
-	neutral := model.BrokerWords{
+	neutral := deliverylog.BrokerWords{
 		Topic:       "topic",
 		SessionOver: "its session runs out",
 		AfterFailure: "An error does not bring a message back: the next commit passes it. " +
@@ -38,40 +36,40 @@ func TermsOf(l *model.DeliveryLog) Terms {
 }
 
 // loopWords says in a few words what each step of a consume loop is.
-func loopWords(l *model.DeliveryLog) map[model.DeliveryStep]string {
+func loopWords(l *deliverylog.Log) map[deliverylog.Step]string {
 	t := TermsOf(l)
-	words := map[model.DeliveryStep]string{
-		model.Published:       t.Offset + " %d is published",
-		model.OffsetCommitted: "commits past offset %d",
-		model.RefusedCommit:   "its commit past offset %d is refused",
-		model.UnseenCommit:    "commits past offset %d, but the reply is lost",
-		model.CommittedEarly:  "offset %d had been committed before",
-		model.CommittedBack:   "commits offset %d: the group moves BACK",
-		model.OffsetsReset:    "the group begins again at offset %d",
-		model.SessionOver:     t.SessionOver,
-		model.Rebalance:       "learns of a rebalance",
-		model.TopicMissing:    "asks for a topic that does not exist",
-		model.LoopStarted:     "the loop starts",
-		model.LoopReturned:    "the loop returns",
-		model.LoopPanicked:    "THE PANIC ENDS THE LOOP",
-		model.BrokerDisturbed: "the broker",
-		model.BrokerSaw:       "the broker sees",
-		model.NeverWorks:      "the message is bad",
-		model.LoopStalled:     "the message has waited for the recovery time",
-		model.EndsPassed:      "in the end, offset %d lies before the committed offset",
-		model.EndsWaiting:     "in the end, " + t.Offset + " %d still waits",
-		model.EndsElsewhere:   "in the end, the message is in another " + t.Topic,
-		model.EndsRepeated:    "in the end, the message is in another " + t.Topic + " several times",
-		model.EndsRetried:     "in the end, no copy waits any more in the " + t.Topic,
-		model.EndsUnclear:     "in the end, the message may be in another " + t.Topic,
-		model.EndsDropped:     "the server gives the message up",
+	words := map[deliverylog.Step]string{
+		deliverylog.Published:       t.Offset + " %d is published",
+		deliverylog.OffsetCommitted: "commits past offset %d",
+		deliverylog.RefusedCommit:   "its commit past offset %d is refused",
+		deliverylog.UnseenCommit:    "commits past offset %d, but the reply is lost",
+		deliverylog.CommittedEarly:  "offset %d had been committed before",
+		deliverylog.CommittedBack:   "commits offset %d: the group moves BACK",
+		deliverylog.OffsetsReset:    "the group begins again at offset %d",
+		deliverylog.SessionOver:     t.SessionOver,
+		deliverylog.Rebalance:       "learns of a rebalance",
+		deliverylog.TopicMissing:    "asks for a topic that does not exist",
+		deliverylog.LoopStarted:     "the loop starts",
+		deliverylog.LoopReturned:    "the loop returns",
+		deliverylog.LoopPanicked:    "THE PANIC ENDS THE LOOP",
+		deliverylog.BrokerDisturbed: "the broker",
+		deliverylog.BrokerSaw:       "the broker sees",
+		deliverylog.NeverWorks:      "the message is bad",
+		deliverylog.LoopStalled:     "the message has waited for the recovery time",
+		deliverylog.EndsPassed:      "in the end, offset %d lies before the committed offset",
+		deliverylog.EndsWaiting:     "in the end, " + t.Offset + " %d still waits",
+		deliverylog.EndsElsewhere:   "in the end, the message is in another " + t.Topic,
+		deliverylog.EndsRepeated:    "in the end, the message is in another " + t.Topic + " several times",
+		deliverylog.EndsRetried:     "in the end, no copy waits any more in the " + t.Topic,
+		deliverylog.EndsUnclear:     "in the end, the message may be in another " + t.Topic,
+		deliverylog.EndsDropped:     "the server gives the message up",
 	}
-	if l.Has(model.AcksMessages) {
-		words[model.OffsetCommitted] = "message %d is acknowledged"
-		words[model.RefusedCommit] = "the ack of message %d is lost"
-		words[model.UnseenCommit] = "message %d is acknowledged, and the connection breaks"
-		words[model.OffsetsReset] = "the consumer is reset to message %d"
-		words[model.EndsPassed] = "in the end, message %d counts as done"
+	if l.Has(deliverylog.AcksMessages) {
+		words[deliverylog.OffsetCommitted] = "message %d is acknowledged"
+		words[deliverylog.RefusedCommit] = "the ack of message %d is lost"
+		words[deliverylog.UnseenCommit] = "message %d is acknowledged, and the connection breaks"
+		words[deliverylog.OffsetsReset] = "the consumer is reset to message %d"
+		words[deliverylog.EndsPassed] = "in the end, message %d counts as done"
 	}
 	return words
 }

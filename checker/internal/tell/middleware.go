@@ -4,20 +4,20 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
-func middlewareWords() map[model.DeliveryStep]string {
-	return map[model.DeliveryStep]string{
-		model.Delivered:       "receives the request",
-		model.HandlerError:    "gives no response",
-		model.ContextEnded:    "the client gives up, so the context ends",
-		model.EffectFails:     "the endpoint fails: nothing was done",
-		model.EffectPanics:    "the endpoint panics",
-		model.GivenUp:         "<- the client sends it no more",
-		model.WrapperReturned: "its response",
-		model.KeyReplaced:     "replays the failure, so the client takes a new key",
-		model.ReusedKey:       "it has the same key, and another",
+func middlewareWords() map[deliverylog.Step]string {
+	return map[deliverylog.Step]string{
+		deliverylog.Delivered:       "receives the request",
+		deliverylog.HandlerError:    "gives no response",
+		deliverylog.ContextEnded:    "the client gives up, so the context ends",
+		deliverylog.EffectFails:     "the endpoint fails: nothing was done",
+		deliverylog.EffectPanics:    "the endpoint panics",
+		deliverylog.GivenUp:         "<- the client sends it no more",
+		deliverylog.WrapperReturned: "its response",
+		deliverylog.KeyReplaced:     "replays the failure, so the client takes a new key",
+		deliverylog.ReusedKey:       "it has the same key, and another",
 	}
 }
 

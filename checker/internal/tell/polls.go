@@ -6,7 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // foldPolls shortens the story of a delivery that waits: it repeats the same reads with the same replies, while other deliveries go on.
@@ -25,7 +25,7 @@ func foldPolls(story []messagelog.Step) (folded []messagelog.Step) {
 			end := length * (1 + again)
 			last := indexes[end-1]
 			hasOthersBetween := slices.ContainsFunc(story[indexes[0]:last], func(e messagelog.Step) bool {
-				return e.What != model.TimePasses && messagelog.DeliveryOfEvent(&e) != messagelog.DeliveryOfEvent(&own[0])
+				return e.What != deliverylog.TimePasses && messagelog.DeliveryOfEvent(&e) != messagelog.DeliveryOfEvent(&own[0])
 			})
 			onlyReads := !slices.ContainsFunc(own[:length], isWork)
 			if again > 0 && hasOthersBetween && onlyReads {
@@ -52,7 +52,7 @@ func indexesByDelivery(story []messagelog.Step) map[messagelog.DeliveryID][]int 
 	indexes := map[messagelog.DeliveryID][]int{}
 	for i := range story {
 		e := &story[i]
-		if e.Delivery > 0 && e.What != model.TimePasses {
+		if e.Delivery > 0 && e.What != deliverylog.TimePasses {
 			id := messagelog.DeliveryOfEvent(e)
 			indexes[id] = append(indexes[id], i)
 		}
@@ -65,7 +65,7 @@ func isWork(e messagelog.Step) bool { return !e.IsRequest() || e.IsChange() }
 
 // foldOfPolls returns the line for further rounds. Each has length steps.
 func foldOfPolls(last *messagelog.Step, length, again int) messagelog.Step {
-	at := model.DeliveryEvent{At: last.At, Message: last.Message, Delivery: last.Delivery, Worker: last.Worker}
+	at := deliverylog.Event{At: last.At, Message: last.Message, Delivery: last.Delivery, Worker: last.Worker}
 	text := fmt.Sprintf("has polled %d more %s until now, with the same reply", again, wording.Plural(again, "time"))
-	return messagelog.Step{DeliveryEvent: at, Folds: length, Text: text}
+	return messagelog.Step{Event: at, Folds: length, Text: text}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // tellStatus sets the text for the end of a delivery over HTTP. It takes the status out of the detail, which leaves the body.
@@ -16,7 +16,7 @@ func tellStatus(e *messagelog.Step, isOfMiddleware bool) {
 	body, isOfWebhook := strings.CutPrefix(e.Detail, fmt.Sprintf("status %d: ", e.Status))
 	cause, isUnanswered := strings.CutPrefix(body, "no response: ")
 	switch {
-	case e.What == model.Acknowledged:
+	case e.What == deliverylog.Acknowledged:
 		if !isSuccess {
 			words += ", which acknowledges"
 		}
@@ -32,5 +32,5 @@ func tellStatus(e *messagelog.Step, isOfMiddleware bool) {
 		words += ", which does not acknowledge"
 	}
 	e.Detail = body
-	e.Text = tell(&e.DeliveryEvent, map[model.DeliveryStep]string{e.What: words})
+	e.Text = tell(&e.Event, map[deliverylog.Step]string{e.What: words})
 }

@@ -10,18 +10,19 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // callWords says what a store's call was asked, and what it answered. It leaves out each argument that makes no difference to the
 // shown calls. The history and the page have them all.
 type callWords struct {
-	h           *model.History
+	h           *history.History
 	contract    model.Contract // with its defaults
-	calls       []*model.Operation
+	calls       []*history.Operation
 	wrongFields []string
 }
 
-func newCallWords(h *model.History, calls []*model.Operation, wrongFields []string) callWords {
+func newCallWords(h *history.History, calls []*history.Operation, wrongFields []string) callWords {
 	return callWords{h: h, contract: h.Contract.WithDefaults(), calls: calls, wrongFields: wrongFields}
 }
 
@@ -43,7 +44,7 @@ func (w callWords) method(kind model.Kind) string {
 	return strings.ToUpper(string(kind[:1])) + string(kind[1:])
 }
 
-func (w callWords) name(o *model.Operation) string {
+func (w callWords) name(o *history.Operation) string {
 	return fmt.Sprintf("#%d %s", o.ID, w.method(o.Kind))
 }
 
@@ -60,7 +61,7 @@ func (w callWords) withMethodNames(sentence string) string {
 
 func plain(text string) string { return wording.Plain(wording.Quote(text)) }
 
-func (w callWords) call(o *model.Operation) string {
+func (w callWords) call(o *history.Operation) string {
 	if o.Kind == model.ServerCrash {
 		return fmt.Sprintf("#%d the server crashes", o.ID)
 	}
@@ -76,12 +77,12 @@ func (w callWords) call(o *model.Operation) string {
 }
 
 // subject names the message and the claim of a call, if there is a choice.
-func (w callWords) subject(o *model.Operation) (words []string) {
-	hasOtherKey := func(other *model.Operation) bool { return other.Kind.Keyed() && other.Key != o.Key }
+func (w callWords) subject(o *history.Operation) (words []string) {
+	hasOtherKey := func(other *history.Operation) bool { return other.Kind.Keyed() && other.Key != o.Key }
 	if o.Kind.Keyed() && slices.ContainsFunc(w.calls, hasOtherKey) {
 		words = append(words, "of "+wording.ShortKey(o.Key))
 	}
-	isOtherClaim := func(other *model.Operation) bool { return other.Granted() && other.ID != o.Claim }
+	isOtherClaim := func(other *history.Operation) bool { return other.Granted() && other.ID != o.Claim }
 	if o.Claim > 0 && slices.ContainsFunc(w.calls, isOtherClaim) {
 		words = append(words, fmt.Sprintf("with the claim of #%d", o.Claim))
 	}
@@ -93,7 +94,7 @@ const (
 	shownOfResult      = 16 // bytes of each end of a long one
 )
 
-func (w callWords) arguments(o *model.Operation) (words []string) {
+func (w callWords) arguments(o *history.Operation) (words []string) {
 	switch {
 	case o.Kind == model.Prune:
 		words = append(words, fmt.Sprintf("of what was DONE before %v", w.offset(o.Before)))
@@ -125,7 +126,7 @@ func (w callWords) arguments(o *model.Operation) (words []string) {
 	return words
 }
 
-func (w callWords) answer(o *model.Operation) string {
+func (w callWords) answer(o *history.Operation) string {
 	a := &o.Answer
 	switch {
 	case o.Return == 0:
@@ -154,9 +155,9 @@ func (w callWords) answer(o *model.Operation) string {
 	return "ok"
 }
 
-func errorInWords(a *model.Answer) string {
+func errorInWords(a *history.Answer) string {
 	switch {
-	case a.Refusal == model.Fenced:
+	case a.Refusal == history.Fenced:
 		return "refused as stale"
 	case a.Error != "":
 		return `error "` + wording.Short(wording.Escaped(a.Error)) + `"`
@@ -175,7 +176,7 @@ func refusalInWords(state model.State) string {
 }
 
 // overlaps names the later calls that began while this one could still take effect.
-func overlaps(o *model.Operation, later []*model.Operation) string {
+func overlaps(o *history.Operation, later []*history.Operation) string {
 	end := cmp.Or(o.End(), math.MaxInt64) // an operation without an end may take effect at any time
 	count := 0
 	for count < len(later) && later[count].Call <= end {
@@ -199,7 +200,7 @@ func overlaps(o *model.Operation, later []*model.Operation) string {
 }
 
 // faultInWords relies on the names of faults being plain, as "reply-lost" is.
-func faultInWords(f *model.Fault) string {
+func faultInWords(f *history.Fault) string {
 	name := strings.ReplaceAll(plain(f.Name), "-", " ")
 	if when, isCrash := strings.CutPrefix(name, "crash "); isCrash {
 		name = "crashes " + when + " its next call"
@@ -212,7 +213,7 @@ func faultInWords(f *model.Fault) string {
 }
 
 // time returns when a call began, by the clock that decides about leases.
-func (w callWords) time(o *model.Operation) string {
+func (w callWords) time(o *history.Operation) string {
 	called := cmp.Or(o.CalledAt, o.Now)
 	if called == model.NoInstant {
 		return ""

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // StoreViolation is what the story of a store needs to know of a violation. The fields are those of checker.Reason.
@@ -33,19 +34,19 @@ type StoreStatement struct {
 type storeStory struct {
 	*StoreViolation
 	words callWords
-	calls []*model.Operation // that it shows, in the order in which they began
+	calls []*history.Operation // that it shows, in the order in which they began
 
 	rows   []row
-	begun  []*model.Operation
-	faults []int              // that a row has named
-	open   []*model.Operation // the claims that were granted, and whose lease has not ended yet
+	begun  []*history.Operation
+	faults []int                // that a row has named
+	open   []*history.Operation // the claims that were granted, and whose lease has not ended yet
 
 	spelledOut map[string]int // the first call that has sent each long request
 }
 
 // DrawCalls returns the steps of a store's violation as a picture, with one column for each worker. It also returns the violation's
 // sentence without what the picture says, and with the picture's names for the calls.
-func DrawCalls(h *model.History, v *StoreViolation) (picture, sentence string) {
+func DrawCalls(h *history.History, v *StoreViolation) (picture, sentence string) {
 	s := &storeStory{StoreViolation: v, calls: v.shown(h), spelledOut: map[string]int{}}
 	s.words = newCallWords(h, s.calls, v.Fields)
 	s.addCalls()
@@ -74,7 +75,7 @@ func (v *StoreViolation) beyondArrows() string {
 var namedOperation = regexp.MustCompile(`[ (]#(\d+)`)
 
 // shown returns the listed operations, and each one that the sentence or another row names.
-func (v *StoreViolation) shown(h *model.History) (shown []*model.Operation) {
+func (v *StoreViolation) shown(h *history.History) (shown []*history.Operation) {
 	ids := slices.Clone(v.Operations)
 	for _, named := range namedOperation.FindAllStringSubmatch(v.Sentence, -1) {
 		id, _ := strconv.Atoi(named[1]) // too many digits give a number that no operation has
@@ -98,7 +99,7 @@ func (s *storeStory) addCalls() {
 	waiting := s.shownStatements()
 	unanswered := slices.Clone(s.calls)
 	for len(unanswered) > 0 {
-		next := slices.IndexFunc(unanswered, func(o *model.Operation) bool {
+		next := slices.IndexFunc(unanswered, func(o *history.Operation) bool {
 			hasStatement := slices.ContainsFunc(waiting, func(w StoreStatement) bool { return w.Operation == o.ID })
 			return !hasStatement && (len(waiting) == 0 || o.ID < waiting[0].Operation || slices.Contains(s.begun, o))
 		})
@@ -131,8 +132,8 @@ func (s *storeStory) shownStatements() []StoreStatement {
 }
 
 // call returns nil for a call that the story leaves out.
-func (s *storeStory) call(id int) *model.Operation {
-	at := slices.IndexFunc(s.calls, func(o *model.Operation) bool { return o.ID == id })
+func (s *storeStory) call(id int) *history.Operation {
+	at := slices.IndexFunc(s.calls, func(o *history.Operation) bool { return o.ID == id })
 	if at < 0 {
 		return nil
 	}
@@ -163,7 +164,7 @@ func (s *storeStory) withoutRepeat(w StoreStatement) string {
 	return fmt.Sprintf("the same %s as in #%d → %s", verb, first, reply)
 }
 
-func (s *storeStory) addAnswer(o *model.Operation) {
+func (s *storeStory) addAnswer(o *history.Operation) {
 	r := row{text: s.words.call(o) + overlaps(o, s.calls[slices.Index(s.calls, o)+1:]), mustBeShown: true}
 	switch o.ID {
 	case s.WrongOperation:
@@ -179,7 +180,7 @@ func (s *storeStory) addAnswer(o *model.Operation) {
 }
 
 // add adds a row of a call. Before the call's first row comes all that has happened since the call before.
-func (s *storeStory) add(o *model.Operation, r row) {
+func (s *storeStory) add(o *history.Operation, r row) {
 	r.worker = o.Worker
 	if slices.Contains(s.begun, o) {
 		s.rows = append(s.rows, r)
@@ -194,10 +195,10 @@ func (s *storeStory) add(o *model.Operation, r row) {
 
 // crashesBefore tells of the claims that hold a call up, and that their workers never use. The history has no other sign of a crash
 // between two calls.
-func (s *storeStory) crashesBefore(o *model.Operation) (rows []row) {
+func (s *storeStory) crashesBefore(o *history.Operation) (rows []row) {
 	for _, claim := range s.open {
 		isOver := o.Blocked || s.hasLeaseEnded(claim, o)
-		isUsed := slices.ContainsFunc(s.words.h.Operations, func(later model.Operation) bool { return usesClaim(&later, claim) })
+		isUsed := slices.ContainsFunc(s.words.h.Operations, func(later history.Operation) bool { return usesClaim(&later, claim) })
 		if isOver && !isUsed && claim.Fault == 0 && !claim.Unseen {
 			rows = append(rows, row{worker: claim.Worker, text: "never finishes the message, as after a crash"})
 		}
@@ -205,8 +206,8 @@ func (s *storeStory) crashesBefore(o *model.Operation) (rows []row) {
 	return rows
 }
 
-func (s *storeStory) leasesEndedBefore(o *model.Operation) (rows []row) {
-	s.open = slices.DeleteFunc(s.open, func(claim *model.Operation) bool {
+func (s *storeStory) leasesEndedBefore(o *history.Operation) (rows []row) {
+	s.open = slices.DeleteFunc(s.open, func(claim *history.Operation) bool {
 		hasEnded := s.hasLeaseEnded(claim, o)
 		if hasEnded {
 			rows = append(rows, row{worker: claim.Worker, text: fmt.Sprintf("its lease from #%d has ended", claim.ID)})
@@ -217,7 +218,7 @@ func (s *storeStory) leasesEndedBefore(o *model.Operation) (rows []row) {
 }
 
 // hasLeaseEnded reports whether a claim was still in use when its lease ended, and a call began after that.
-func (s *storeStory) hasLeaseEnded(claim, o *model.Operation) bool {
+func (s *storeStory) hasLeaseEnded(claim, o *history.Operation) bool {
 	c := s.words.contract
 	if c.NoLease || c.ClaimIsMark || claim.Lease == 0 || s.Invariant == model.NoEarlySteal {
 		return false // the contract may let a lease last a little longer, so NoEarlySteal knows better
@@ -238,7 +239,7 @@ func (s *storeStory) hasLeaseEnded(claim, o *model.Operation) bool {
 	return granted != model.NoInstant && called != model.NoInstant && called.Sub(granted) >= holder.Lease
 }
 
-func usesClaim(o, claim *model.Operation) bool {
+func usesClaim(o, claim *history.Operation) bool {
 	if o.Kind == model.Complete {
 		return o.Key == claim.Key && o.Worker == claim.Worker && o.ID > claim.ID
 	}
@@ -246,12 +247,12 @@ func usesClaim(o, claim *model.Operation) bool {
 }
 
 // faultsOf names a fault before the first call that it has hit.
-func (s *storeStory) faultsOf(o *model.Operation) (rows []row) {
+func (s *storeStory) faultsOf(o *history.Operation) (rows []row) {
 	for _, id := range []int{o.Fault, o.Unreachable} {
 		if id > 0 && !slices.Contains(s.faults, id) {
 			s.faults = append(s.faults, id)
 			f := s.words.h.Faults[id-1]
-			if detail, isTimeout := strings.CutSuffix(f.Detail, model.AsTimeout); isTimeout {
+			if detail, isTimeout := strings.CutSuffix(f.Detail, history.AsTimeout); isTimeout {
 				f.Detail = detail
 				f.Name = nameOfTimeout(f.Name)
 			}
@@ -265,7 +266,7 @@ func (s *storeStory) faultsOf(o *model.Operation) (rows []row) {
 }
 
 func nameOfTimeout(fault string) string {
-	if fault == model.ContextCancelled {
+	if fault == history.ContextCancelled {
 		return "deadline-passed"
 	}
 	return "request-timed-out"
@@ -274,18 +275,18 @@ func nameOfTimeout(fault string) string {
 // effects lists the effects in the ledger that belong to the shown calls.
 func (s *storeStory) effects() string {
 	h := s.words.h
-	if h.LedgerRead == 0 || !slices.ContainsFunc(s.calls, func(o *model.Operation) bool { return o.Effect.ID != "" }) {
+	if h.LedgerRead == 0 || !slices.ContainsFunc(s.calls, func(o *history.Operation) bool { return o.Effect.ID != "" }) {
 		return ""
 	}
 	var found []string
 	for i := range h.Effects {
 		id, key := h.Effects[i].Effect.ID, h.Effects[i].Key
-		if by := slices.IndexFunc(s.calls, func(o *model.Operation) bool { return o.Effect.ID == id }); by >= 0 {
+		if by := slices.IndexFunc(s.calls, func(o *history.Operation) bool { return o.Effect.ID == id }); by >= 0 {
 			found = append(found, fmt.Sprintf("an effect of #%d", s.calls[by].ID))
 			continue
 		}
-		ofKey := slices.ContainsFunc(s.calls, func(o *model.Operation) bool { return o.Kind.Keyed() && o.Key == key })
-		if ofKey && !slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Effect.ID == id }) {
+		ofKey := slices.ContainsFunc(s.calls, func(o *history.Operation) bool { return o.Kind.Keyed() && o.Key == key })
+		if ofKey && !slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Effect.ID == id }) {
 			found = append(found, "an effect with the ID "+plain(id)+", which no call has used")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Violation is what a story needs to know of a violation. The fields are those of checker.Reason.
@@ -24,13 +25,13 @@ func (v *Violation) pointsAt(e *messagelog.Step) bool { return v.Source != "" &&
 
 // Story returns the events that show why a message has a violation, each with a text. Equal retries are folded into one event,
 // which has Folds.
-func Story(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
+func Story(l *deliverylog.Log, reason *Violation) []messagelog.Step {
 	story := storyOf(l, reason)
 	markEvidence(story, l, reason)
 	return shorten(story)
 }
 
-func storyOf(l *model.DeliveryLog, reason *Violation) []messagelog.Step {
+func storyOf(l *deliverylog.Log, reason *Violation) []messagelog.Step {
 	return slices.DeleteFunc(eventsOf(l, reason.MessageID), func(e messagelog.Step) bool { return e.Text == "" })
 }
 
@@ -43,7 +44,7 @@ func shorten(story []messagelog.Step) []messagelog.Step {
 }
 
 // eventsOf returns the events that a reader needs to follow one message.
-func eventsOf(l *model.DeliveryLog, message string) []messagelog.Step {
+func eventsOf(l *deliverylog.Log, message string) []messagelog.Step {
 	switch {
 	case l.OfRelay():
 		return relayStory(l, message)
@@ -59,7 +60,7 @@ func eventsOf(l *model.DeliveryLog, message string) []messagelog.Step {
 func joinPauses(story []messagelog.Step) (joined []messagelog.Step) {
 	for _, e := range story {
 		last := len(joined) - 1
-		if last >= 0 && e.What == model.TimePasses && joined[last].What == e.What {
+		if last >= 0 && e.What == deliverylog.TimePasses && joined[last].What == e.What {
 			before, errBefore := time.ParseDuration(joined[last].Detail)
 			more, errMore := time.ParseDuration(e.Detail)
 			if errBefore == nil && errMore == nil {
@@ -85,7 +86,7 @@ func foldRetries(story []messagelog.Step) (folded []messagelog.Step) {
 		story = story[length:]
 		if again > 0 {
 			last := story[again*length-1]
-			fold := messagelog.Step{DeliveryEvent: model.DeliveryEvent{At: last.At}, Folds: length, Text: foldedText(length, again)}
+			fold := messagelog.Step{Event: deliverylog.Event{At: last.At}, Folds: length, Text: foldedText(length, again)}
 			folded = append(folded, fold)
 			story = story[again*length:]
 		}
@@ -128,8 +129,8 @@ func roundsAfterFirst(story []messagelog.Step, length int) int {
 
 // isRefusal reports whether a round is one whole delivery that failed. Such rounds are equal whichever worker got them.
 func isRefusal(round []messagelog.Step) bool {
-	round = slices.DeleteFunc(slices.Clone(round), func(e messagelog.Step) bool { return e.What == model.TimePasses })
-	if len(round) < 2 || round[0].What != model.Delivered || round[len(round)-1].What != model.HandlerError {
+	round = slices.DeleteFunc(slices.Clone(round), func(e messagelog.Step) bool { return e.What == deliverylog.TimePasses })
+	if len(round) < 2 || round[0].What != deliverylog.Delivered || round[len(round)-1].What != deliverylog.HandlerError {
 		return false
 	}
 	return !slices.ContainsFunc(round, func(e messagelog.Step) bool { return e.Delivery != round[0].Delivery })
@@ -142,7 +143,7 @@ func isRetriedBy(e *messagelog.Step, again *messagelog.Step) bool {
 	if e.What != again.What || e.Message != again.Message || e.Fate != again.Fate {
 		return false
 	}
-	return e.Text == again.Text || e.What == model.TimePasses
+	return e.Text == again.Text || e.What == deliverylog.TimePasses
 }
 
 func foldedText(length, again int) string {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // MessageName is how a failure calls a message.
@@ -165,7 +166,7 @@ func LineToAccept(risk model.Risk) string {
 }
 
 // Answered returns the answer as the history prints it, without the parts that need not be said.
-func Answered(h *model.History, o *model.Operation) string {
+func Answered(h *history.History, o *history.Operation) string {
 	answer := h.PrintAnswer(o)
 	if o.Kind != model.Complete && (!o.Kind.Fenced() || o.Kind == model.Extend) { // the rest of the answer says more than ok
 		answer = strings.TrimPrefix(answer, "ok ")

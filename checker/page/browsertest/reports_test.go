@@ -10,6 +10,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // golden judges one of the checker's golden histories.
@@ -26,7 +28,7 @@ func golden(t *testing.T, name string) *checker.Report {
 
 func judged(t *testing.T, history string) *checker.Report {
 	t.Helper()
-	h, err := model.Parse(history)
+	h, err := history.Parse(history)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +104,7 @@ func recorded(t *testing.T, name string) *checker.Report {
 
 func ofDeliveries(t *testing.T, log string) *checker.Report {
 	t.Helper()
-	l, err := model.ParseDeliveryLog(log)
+	l, err := deliverylog.Parse(log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,20 +115,20 @@ func ofDeliveries(t *testing.T, log string) *checker.Report {
 // long is a report about many calls of four workers. In their midst, a worker completes a message that it had lost.
 func long(t *testing.T, calls int) *checker.Report {
 	t.Helper()
-	h := &model.History{Store: "shop", Epoch: model.InstantOf(time.Date(2024, 3, 1, 12, 0, 0, 0, time.UTC)), LedgerRead: 1 << 40}
+	h := &history.History{Store: "shop", Epoch: model.InstantOf(time.Date(2024, 3, 1, 12, 0, 0, 0, time.UTC)), LedgerRead: 1 << 40}
 	now, moment := time.Duration(0), int64(0)
 	add := func(worker int, kind model.Kind, message string, claim, attempts int) int {
-		o := model.Operation{
+		o := history.Operation{
 			ID: len(h.Operations) + 1, Worker: worker, Handle: worker, Kind: kind, Key: model.Key{Consumer: "orders", ID: message}, Now: h.Epoch.Add(now),
-			Call: moment + 1, Return: moment + 2, Claim: claim, Answer: model.Answer{Outcome: model.OK},
+			Call: moment + 1, Return: moment + 2, Claim: claim, Answer: history.Answer{Outcome: model.OK},
 		}
 		moment += 2
 		if kind == model.Begin {
 			o.Lease = 30 * time.Second
-			o.Answer = model.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: attempts, LeaseUntil: o.Now.Add(o.Lease), UpdatedAt: o.Now, Token: fmt.Sprint(o.ID)}
+			o.Answer = history.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: attempts, LeaseUntil: o.Now.Add(o.Lease), UpdatedAt: o.Now, Token: fmt.Sprint(o.ID)}
 		} else {
 			o.Effect = model.Effect{ID: fmt.Sprint("e", o.ID), Account: "account", Amount: 1}
-			h.Effects = append(h.Effects, model.EffectRow{Key: o.Key, Effect: o.Effect})
+			h.Effects = append(h.Effects, history.EffectRow{Key: o.Key, Effect: o.Effect})
 		}
 		h.Operations = append(h.Operations, o)
 		return o.ID

@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
@@ -111,7 +112,7 @@ func measureRow(ctx context.Context, g *campaign.Campaign, s rowSettings, number
 }
 
 // countEffects counts the effects that the external system or the store has, whatever the calls answered.
-func (r *Row) countEffects(h *model.History) {
+func (r *Row) countEffects(h *history.History) {
 	effects := map[model.Key]int{}
 	for _, e := range h.Effects {
 		effects[e.Key]++

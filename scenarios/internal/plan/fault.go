@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // Fault names something that is broken on purpose. Plans, histories and reports use the same name.
@@ -13,10 +13,10 @@ type Fault string
 // Faults of one call.
 const (
 	NoFault     Fault = ""
-	Unseen      Fault = model.UnseenAnswer // the store answers, but the worker acts as if the answer was lost
-	CrashBefore Fault = "crash-before"     // the worker crashes before it makes the call
-	CrashAfter  Fault = "crash-after"      // the worker crashes right after the answer and forgets it
-	CrashWithin Fault = "crash-within"     // the worker crashes in the middle of the call, at Step.Request
+	Unseen      Fault = history.UnseenAnswer // the store answers, but the worker acts as if the answer was lost
+	CrashBefore Fault = "crash-before"       // the worker crashes before it makes the call
+	CrashAfter  Fault = "crash-after"        // the worker crashes right after the answer and forgets it
+	CrashWithin Fault = "crash-within"       // the worker crashes in the middle of the call, at Step.Request
 )
 
 // Faults of one request of a call. The worker's proxy injects them, under the same names.
@@ -41,11 +41,11 @@ const (
 // Faults of one delivery in the chaos tier. They happen at Step.Point of the handling.
 const (
 	AckLost           Fault = "ack-lost"
-	Duplicated        Fault = "duplicated"           // Step.Rounds copies are delivered at the same time
-	Redelivered       Fault = "redelivered"          // delivered again, Step.By after its acknowledgement
-	Crash             Fault = "crash"                // the worker crashes between two calls
-	Stall             Fault = "stall"                // the worker stands still for Step.Rounds rounds, then continues
-	ContextCancelled  Fault = model.ContextCancelled // the context of the next call ends before the call
+	Duplicated        Fault = "duplicated"             // Step.Rounds copies are delivered at the same time
+	Redelivered       Fault = "redelivered"            // delivered again, Step.By after its acknowledgement
+	Crash             Fault = "crash"                  // the worker crashes between two calls
+	Stall             Fault = "stall"                  // the worker stands still for Step.Rounds rounds, then continues
+	ContextCancelled  Fault = history.ContextCancelled // the context of the next call ends before the call
 	HandlerFailed     Fault = "handler-failed"
 	Poisoned          Fault = "poisoned" // the handler fails at every delivery until it is repaired
 	EffectRequestLost Fault = "effect-request-lost"

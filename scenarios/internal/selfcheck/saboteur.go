@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -19,7 +20,7 @@ type saboteur struct {
 	// on lists operations. The store must offer one of them, or the saboteur has nothing to spoil.
 	on []model.Kind
 	// needs lists situations that every run has to reach with this store, because the difference shows only there.
-	needs model.Situations
+	needs spec.Situations
 	// excused says why the contract allows what the saboteur does. Nil or an empty text: it does not.
 	excused func(target.Profile) string
 	// spoil is called once for each namespace.

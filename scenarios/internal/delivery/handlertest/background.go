@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -174,7 +174,7 @@ func (s *suite) StartConfirming(ctx context.Context, o *playscenes.Outcome) (fai
 		return nil
 	}
 	s.background.told.Do(func() {
-		if o.Log.Has(model.JobOverdue) && !o.IsProof() {
+		if o.Log.Has(deliverylog.JobOverdue) && !o.IsProof() {
 			s.jobs.AnnounceWait(o)
 		} else {
 			s.sayLongRun(m)
@@ -189,7 +189,7 @@ func (s *suite) modeOfConfirmation(o *playscenes.Outcome) (m mode, isSlow bool) 
 		m.control = playscenes.HoldsStalled
 		return m, true
 	}
-	if o.Log.Has(model.JobOverdue) {
+	if o.Log.Has(deliverylog.JobOverdue) {
 		_, risk := checker.KnownRisk(o.Log)
 		_, keysOfQueue := risk.Split()
 		beginsAgain := keysOfQueue != nil // the kit measures a queue that may lose jobs in another way

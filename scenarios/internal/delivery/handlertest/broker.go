@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -46,6 +46,6 @@ func (x *execution) waitsForItsTurn(s *plan.Step) bool {
 		if !isOther || x.suite.broker.overlaps(k == s.Key) {
 			return false
 		}
-		return !d.IsOver() || !x.happened(k, model.Acknowledged)
+		return !d.IsOver() || !x.happened(k, deliverylog.Acknowledged)
 	})
 }

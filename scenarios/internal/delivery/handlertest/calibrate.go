@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -166,7 +167,7 @@ func (s *suite) ExtendPass(ctx context.Context, r *checker.Report) error {
 }
 
 func (s *suite) claimProbeIn(ctx context.Context, m mode) rig.ClaimProbe {
-	return func(after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
+	return func(after time.Duration) (ends bool, l *deliverylog.Log, err error) {
 		crash := s.withClaim(plan.Crash, fmt.Sprintf("; clock by=%v; w2 deliver k#", after))
 		err = s.execute(ctx, crash, m, func(_ context.Context, x *execution) error {
 			second := x.lastDelivery()
@@ -178,7 +179,7 @@ func (s *suite) claimProbeIn(ctx context.Context, m mode) rig.ClaimProbe {
 				s.times.waitsLong = true
 			}
 			// A polling handler succeeds in the end even if it has met a claim.
-			ends = second.did(model.Acknowledged) && (after > 0 || !s.times.pollsForClaim)
+			ends = second.did(deliverylog.Acknowledged) && (after > 0 || !s.times.pollsForClaim)
 			l = x.Recorded("", 0)
 			return nil
 		})
@@ -299,7 +300,7 @@ func (s messageWorkload) tryMessageOnOldData(ctx context.Context) error {
 		if right && err == nil {
 			right, err = x.hasEffects(ctx)
 		}
-		s.times.worksOnOldData = right && x.happened(2, model.Acknowledged)
+		s.times.worksOnOldData = right && x.happened(2, deliverylog.Acknowledged)
 		return err
 	})
 }
@@ -318,7 +319,7 @@ func (s messageWorkload) measureWindow(ctx context.Context) (observe.Span, error
 		return func(after time.Duration) (*playscenes.Outcome, error) {
 			m := s.quickly().forPurpose(measuringWindow)
 			steps := fmt.Sprintf("w1 deliver k1; clock by=%v; w1 deliver k2; clock by=%v; w1 deliver k2", gap, after)
-			scene := newScene("", steps).Showing(playscenes.Of(2, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after))
+			scene := newScene("", steps).Showing(playscenes.Of(2, deliverylog.Acknowledged), playscenes.Of(2, deliverylog.Delivered).Later(after))
 			return s.play(ctx, scene, m)
 		}
 	})

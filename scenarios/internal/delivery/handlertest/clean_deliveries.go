@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -18,15 +19,15 @@ import (
 // timeline says when the messages can have had their effects.
 func (x *execution) timeline() observe.Timeline {
 	timeline := observe.Timeline{Now: x.Now(), Aged: x.Aged()}
-	first := func(k int, what model.DeliveryStep) time.Duration {
+	first := func(k int, what deliverylog.Step) time.Duration {
 		if events := x.find(k, what); len(events) > 0 {
 			return events[0].At
 		}
 		return timeline.Now
 	}
 	for k := 1; k <= len(x.deliveryCounts); k++ {
-		timeline.Begun = append(timeline.Begun, first(k, model.Delivered))
-		ended := x.suite.work.endedBy(x, first(k, model.Acknowledged))
+		timeline.Begun = append(timeline.Begun, first(k, deliverylog.Delivered))
+		ended := x.suite.work.endedBy(x, first(k, deliverylog.Acknowledged))
 		timeline.Done = append(timeline.Done, min(ended, timeline.Now))
 	}
 	return timeline
@@ -67,7 +68,7 @@ func (x *execution) deliverOnce(ctx context.Context, key int, before observe.Res
 	if err := x.deliverUntilDone(ctx, key, ""); err != nil {
 		return nil, err
 	}
-	if !x.happened(key, model.Acknowledged) {
+	if !x.happened(key, deliverylog.Acknowledged) {
 		return nil, x.refused(key)
 	}
 	// The data may change again after the acknowledgement. Without DeferredWork that is a loss, which the plans will show. The first
@@ -133,7 +134,7 @@ func (x *execution) compareWithEarlierClean(place, key int, hasChanged bool) err
 
 // refused is the error for a clean delivery that failed.
 func (x *execution) refused(key int) error {
-	err := setUpError(x.find(key, model.HandlerError, model.WorkerCrashed))
+	err := setUpError(x.find(key, deliverylog.HandlerError, deliverylog.WorkerCrashed))
 	if x.Group.IgnoresServers() {
 		err = fmt.Errorf("%w\nThe process had sent no request to the test's database by then; is its address in Command.Env?", err)
 	}
@@ -141,12 +142,12 @@ func (x *execution) refused(key int) error {
 }
 
 // setUpError is for a handler that fails although the kit has broken nothing.
-func setUpError(events []model.DeliveryEvent) error {
+func setUpError(events []deliverylog.Event) error {
 	first := "it does not return"
-	if slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.WorkerCrashed }) {
+	if slices.ContainsFunc(events, func(e deliverylog.Event) bool { return e.What == deliverylog.WorkerCrashed }) {
 		first = "its process has ended"
 	}
-	if at := slices.IndexFunc(events, func(e model.DeliveryEvent) bool { return e.What == model.HandlerError }); at >= 0 {
+	if at := slices.IndexFunc(events, func(e deliverylog.Event) bool { return e.What == deliverylog.HandlerError }); at >= 0 {
 		first = events[at].Detail
 	}
 	return fmt.Errorf("%w: the handler fails for a new message although nothing was broken, so nothing was checked. Its first error:\n%s", observe.ErrRefused, observe.Quote(first))

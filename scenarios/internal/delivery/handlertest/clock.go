@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -68,7 +68,7 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 
 // letTimePass lets time pass, and then runs the team's cleanup job.
 func (x *execution) letTimePass(ctx context.Context, d time.Duration) error {
-	if x.happened(0, model.Acknowledged) { // no job that is at work may get old
+	if x.happened(0, deliverylog.Acknowledged) { // no job that is at work may get old
 		if err := x.jobs.Rest(ctx); err != nil {
 			return err
 		}
@@ -174,14 +174,14 @@ func (x *execution) noteLeftOut(why error) {
 // logPause also notes the dedup windows that have ended.
 func (x *execution) logPause(d time.Duration) {
 	s := x.suite
-	x.logForAll(model.TimePasses, d.Round(time.Millisecond).String())
+	x.logForAll(deliverylog.TimePasses, d.Round(time.Millisecond).String())
 	if s.times.window == 0 || x.isWindowScene() {
 		return
 	}
 	for k := 1; k <= len(x.deliveryCounts); k++ {
-		first := x.find(k, model.Delivered)
-		if len(first) > 0 && x.Now()-first[0].At > s.times.window+s.clean.deliveryTime && !x.happened(k, model.WindowOver) {
-			x.logFor(k, model.WindowOver, "")
+		first := x.find(k, deliverylog.Delivered)
+		if len(first) > 0 && x.Now()-first[0].At > s.times.window+s.clean.deliveryTime && !x.happened(k, deliverylog.WindowOver) {
+			x.logFor(k, deliverylog.WindowOver, "")
 		}
 	}
 }
@@ -203,5 +203,5 @@ func (x *execution) cleanUp(ctx context.Context) error {
 // isWindowScene reports whether the plan only asks how long a message is remembered. Its wait lies within the window, however slow
 // the machine is.
 func (x *execution) isWindowScene() bool {
-	return x.Plan.IsFaultless() && x.plannedPause <= x.suite.times.window && !x.happened(0, model.HandlerError)
+	return x.Plan.IsFaultless() && x.plannedPause <= x.suite.times.window && !x.happened(0, deliverylog.HandlerError)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -16,7 +16,7 @@ import (
 // One more method is in usual_scenes.go.
 type deferredWork struct{ *suite }
 
-func (deferredWork) awaitResult(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+func (deferredWork) awaitResult(ctx context.Context, x *execution) (events []deliverylog.Event, right bool, err error) {
 	var progress jobs.Progress
 	err = x.awaitJobs(ctx, func() (jobs.Progress, error) {
 		var lookErr error
@@ -27,9 +27,9 @@ func (deferredWork) awaitResult(ctx context.Context, x *execution) (events []mod
 }
 
 // progressOfJobs compares the data with that of clean deliveries, at this moment.
-func (x *execution) progressOfJobs(ctx context.Context) (jobs.Progress, []model.DeliveryEvent, error) {
+func (x *execution) progressOfJobs(ctx context.Context) (jobs.Progress, []deliverylog.Event, error) {
 	events, right, err := x.watched(ctx)
-	isShort := func(e model.DeliveryEvent) bool { return e.What == model.ResultShort }
+	isShort := func(e deliverylog.Event) bool { return e.What == deliverylog.ResultShort }
 	if !right && !slices.ContainsFunc(events, isShort) { // waiting adds effects, and cannot remove a surplus
 		return jobs.Surplus, events, err
 	}

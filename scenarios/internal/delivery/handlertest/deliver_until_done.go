@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -101,14 +102,14 @@ func (x *execution) giveUp(d *delivery) {
 	d.gaveUp = true
 	d.consumer.isBroken.Store(true)
 	if d.consumer.IsPoolExhausted() {
-		d.log(model.PoolExhausted, "")
+		d.log(deliverylog.PoolExhausted, "")
 	}
 	d.Cancel()
 	d.Continue(plan.NoFault)
 	select {
 	case <-d.Done():
 	case <-time.After(cancelTimeout):
-		d.log(model.DeliveryIsStuck, "")
+		d.log(deliverylog.DeliveryIsStuck, "")
 		d.consumer.Kill()
 		x.hasStuckDelivery = true
 	}
@@ -141,7 +142,7 @@ func (x *execution) settle(ctx context.Context) error {
 	}
 	x.awaitCancelledSessions(ctx)
 	for k := 1; k <= len(x.deliveryCounts) && !x.hasStuckDelivery; k++ {
-		if !x.happened(k, model.Acknowledged) {
+		if !x.happened(k, deliverylog.Acknowledged) {
 			if err := x.deliverUntilDone(ctx, k, ""); err != nil {
 				return err
 			}
@@ -161,7 +162,7 @@ func (x *execution) settle(ctx context.Context) error {
 // and closes the connection a moment later.
 func (x *execution) awaitCancelledSessions(ctx context.Context) {
 	for _, d := range x.begunDeliveries() {
-		if d.step.Fault != plan.ContextCancelled || !d.did(model.HandlerError) {
+		if d.step.Fault != plan.ContextCancelled || !d.did(deliverylog.HandlerError) {
 			continue
 		}
 		for _, stop := range d.Trace() {
@@ -179,7 +180,7 @@ func (x *execution) awaitCancelledSessions(ctx context.Context) {
 func (x *execution) redeliverAsCheck(ctx context.Context) error {
 	for _, k := range x.suite.workload.orderOfCheck(len(x.deliveryCounts)) {
 		if !x.hasStuckDelivery && x.seemsDone(k) {
-			if err := x.deliverUntilDone(ctx, k, model.AsCheck); err != nil {
+			if err := x.deliverUntilDone(ctx, k, deliverylog.AsCheck); err != nil {
 				return err
 			}
 			if err := x.checkThatRepeatsEnd(ctx, k); err != nil {
@@ -195,11 +196,11 @@ func (x *execution) redeliverAsCheck(ctx context.Context) error {
 func (x *execution) seemsDone(key int) bool {
 	s := x.suite
 	logMayLackEffect := s.clean.effectRequest != "" || s.Watches() || !s.input.eachHasEffect
-	trustsAck := logMayLackEffect && !x.happened(key, model.MessageAside)
-	if !x.happened(key, model.Acknowledged) {
+	trustsAck := logMayLackEffect && !x.happened(key, deliverylog.MessageAside)
+	if !x.happened(key, deliverylog.Acknowledged) {
 		return false
 	}
-	return trustsAck || x.happened(key, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
+	return trustsAck || x.happened(key, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten)
 }
 
 // deliverUntilDone delivers a message until the handler returns nil. Its workers take turns. If nothing has gone wrong in the
@@ -208,7 +209,7 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 	worker := 0
 	var waited time.Duration
 	for waits := x.redeliveryPauses(key); ; waits = waits[1:] {
-		if panics := x.find(key, model.EffectPanics); len(panics) > 0 && x.survivesPanics() {
+		if panics := x.find(key, deliverylog.EffectPanics); len(panics) > 0 && x.survivesPanics() {
 			worker = panics[0].Worker // it has survived, so it has to cope
 		} else if worker == 0 || !x.Plan.IsFaultless() {
 			worker = x.nextWorker(key, worker == 0)
@@ -217,11 +218,11 @@ func (x *execution) deliverUntilDone(ctx context.Context, key int, why string) e
 		if err != nil {
 			return err
 		}
-		if err := x.awaitRest(ctx); err != nil || d.did(model.Acknowledged) {
+		if err := x.awaitRest(ctx); err != nil || d.did(deliverylog.Acknowledged) {
 			return err
 		}
 		if len(waits) == 0 || d.gaveUp || x.hasStuckDelivery {
-			d.log(model.GivenUp, "")
+			d.log(deliverylog.GivenUp, "")
 			return nil
 		}
 		if 0 < x.patience && x.patience <= waited && x.canAge() { // whatever needs real time has had it

@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -56,7 +57,7 @@ type part struct {
 	sent            adapters.Message
 }
 
-// deliver begins a delivery of one step, or of the steps of a batch. why is empty or [model.AsCheck].
+// deliver begins a delivery of one step, or of the steps of a batch. why is empty or [deliverylog.AsCheck].
 func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) (*delivery, error) {
 	c, err := x.suite.broker.consumerFor(ctx, x, &steps[0])
 	if err != nil {
@@ -69,10 +70,10 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 		x.deliveryCounts[s.Key-1]++
 		p := part{s.Key, x.deliveryCounts[s.Key-1], x.sentBy(&s)}
 		if s.Shared {
-			why = model.InSameProcess
+			why = deliverylog.InSameProcess
 		}
 		if s.Nonce > 0 {
-			why = model.UnderNewID
+			why = deliverylog.UnderNewID
 		}
 		d.parts = append(d.parts, p)
 		messages = append(messages, d.message(p))
@@ -135,7 +136,7 @@ func (d *delivery) counter(p part) observe.Counter {
 		At:        d.at,
 		Message:   p.message,
 		Log: func(e instance.Event) {
-			if worker := d.job(); worker != nil && e.What != model.EffectWritten { // the row names the delivery
+			if worker := d.job(); worker != nil && e.What != deliverylog.EffectWritten { // the row names the delivery
 				worker.Counter(p.message).Log(e)
 			} else {
 				x.logSeen(d, p, e)
@@ -183,15 +184,15 @@ func (d *delivery) returned(err error) {
 	d.execution.jobs.NoteReturn(d.Call)
 	for _, p := range d.parts {
 		if err := errorOf(p.sent.ID, err); err != nil {
-			replaysCrash := strings.Contains(err.Error(), model.ErrorOfCrash)
+			replaysCrash := strings.Contains(err.Error(), deliverylog.ErrorOfCrash)
 			d.execution.suite.QualifyIf(replaysCrash, model.CrashedWorker, "not judged where the code replays the kit's error for the crash")
-			d.execution.log(d, p, model.HandlerError, err.Error())
+			d.execution.log(d, p, deliverylog.HandlerError, err.Error())
 		} else {
-			d.execution.log(d, p, model.Acknowledged, "")
+			d.execution.log(d, p, deliverylog.Acknowledged, "")
 		}
 	}
 	_, panicked := errors.AsType[instance.PanicError](err)
-	d.hasRecovered.Store(!panicked && d.did(model.EffectPanics))
+	d.hasRecovered.Store(!panicked && d.did(deliverylog.EffectPanics))
 	if panicked && !d.execution.survivesPanics() {
 		d.execution.logCrash(d.consumer) // for the other deliveries of its process
 		d.consumer.Kill()
@@ -203,7 +204,7 @@ func (d *delivery) returned(err error) {
 		d.mu.Lock()
 		d.hasFired = true
 		d.mu.Unlock()
-		d.log(model.WorkerCrashed, "")
+		d.log(deliverylog.WorkerCrashed, "")
 		d.execution.logCrash(d.consumer)
 		d.consumer.Kill()
 	}

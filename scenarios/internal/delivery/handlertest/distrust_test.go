@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
@@ -52,7 +53,7 @@ func TestOnlyShownCauseExplainsViolation(t *testing.T) {
 			err := handlertest.WithPlayer(t.Context(), h, func(p handlertest.Player) {
 				isLearned.Store(true)
 				explains, doubt := p.Confirm(t.Context(), &playscenes.Outcome{
-					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{},
+					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &deliverylog.Log{},
 					Shortcuts: playscenes.Aged.If(c.aged) | playscenes.RestoredRows.If(c.byRows),
 					Report:    checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: c.invariant}}},
 				})
@@ -96,7 +97,7 @@ func TestControlRunsDecideAboutShortcut(t *testing.T) {
 			err := handlertest.WithPlayer(t.Context(), h, func(p handlertest.Player) {
 				isLearned.Store(true)
 				explains, doubt := p.Confirm(t.Context(), &playscenes.Outcome{
-					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &model.DeliveryLog{}, Shortcuts: playscenes.RestoredRows,
+					Scene: playscenes.Named(plan.Handler, 2, "", "w1 deliver k1"), Log: &deliverylog.Log{}, Shortcuts: playscenes.RestoredRows,
 					Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: model.AtMostOneEffect}}},
 				})
 				if (explains && doubt == "") != c.isBlamed {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
@@ -15,7 +15,7 @@ import (
 // PlayPatiently implements [playscenes.Player]. A message that seems stuck may only need more time: for a lease that is longer than
 // the kit believes, or because the machine is busy.
 func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
-	if stuck.Log.Has(model.JobOverdue) {
+	if stuck.Log.Has(deliverylog.JobOverdue) {
 		m := s.awaitingSweeper()
 		replay := func() (*playscenes.Outcome, error) { return s.play(ctx, stuck.Scene, m) }
 		return s.jobs.AwaitSlowSweeper(stuck, s.isInBackground(stuck.Scene, m), replay)
@@ -64,9 +64,9 @@ func (s *suite) patientMode(stuck *playscenes.Outcome) (m mode, isNeeded bool) {
 
 // hasHadPatience reports whether the run has redelivered its message for several leases of real time, as a patient run would.
 func (s *suite) hasHadPatience(stuck *playscenes.Outcome) bool {
-	isInRealTime := stuck.Shortcuts == playscenes.NoShortcuts && !stuck.Missed && !stuck.Log.Has(model.PauseLeftOut)
+	isInRealTime := stuck.Shortcuts == playscenes.NoShortcuts && !stuck.Missed && !stuck.Log.Has(deliverylog.PauseLeftOut)
 	waitsLongEnough := s.pastLease() > longestWait/2 && !stuck.Scene.Plan.IsUndisturbed()
-	wasRedelivered := stuck.Log.Has(model.GivenUp) && stuck.Log.Has(model.TimePasses)
+	wasRedelivered := stuck.Log.Has(deliverylog.GivenUp) && stuck.Log.Has(deliverylog.TimePasses)
 	return isInRealTime && waitsLongEnough && wasRedelivered
 }
 
@@ -88,7 +88,7 @@ func (s *suite) sayLongRun(m mode) {
 // awaitRefusedMessage decides about a message that the handler has refused until the kit gave up.
 func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outcome) (*playscenes.Outcome, error) {
 	if s.cannotOutwaitLease(stuck) {
-		return stuck.AddFact(model.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
+		return stuck.AddFact(deliverylog.LeaseAged, "leases of "+observe.Short(s.times.lease)), nil
 	}
 
 	patient := stuck
@@ -114,7 +114,7 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 		case isUndisturbed:
 			return nil, s.Errorf("%w", setUpError(stuck.Log.Events))
 		case leaseMayBeLonger && patient.Unmoved != "" && hasFault:
-			return patient.AddFact(model.LeaseUnknown, patient.Unmoved), nil
+			return patient.AddFact(deliverylog.LeaseUnknown, patient.Unmoved), nil
 		}
 		if patient != stuck {
 			s.habits.waitedInVain.Store(true)
@@ -126,11 +126,11 @@ func (s *suite) awaitRefusedMessage(ctx context.Context, stuck *playscenes.Outco
 	}
 	switch {
 	case leaseMayBeLonger && waited > redeliveries*s.times.lease:
-		return stuck.AddFact(model.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
-	case stuck.Log.Has(model.PauseLeftOut) && !patient.Log.Has(model.PauseLeftOut): // no lease could end in the first run
+		return stuck.AddFact(deliverylog.LeaseLonger, waited.Round(100*time.Millisecond).String()), nil
+	case stuck.Log.Has(deliverylog.PauseLeftOut) && !patient.Log.Has(deliverylog.PauseLeftOut): // no lease could end in the first run
 		return patient, nil
 	}
-	return stuck.AddFact(model.EndedInRerun, ""), nil
+	return stuck.AddFact(deliverylog.EndedInRerun, ""), nil
 }
 
 // ageingReplacesWait reports whether time can reach the code only through its data. Ageing has ended a claim and has moved each
@@ -149,21 +149,21 @@ func (s *suite) SharesConnections(ctx context.Context) (shares bool) {
 		return false
 	}
 	err := s.execute(ctx, planOf("w1 deliver k1; w2 deliver k2"), faithfully(), func(_ context.Context, x *execution) error {
-		shares = slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.did(model.Acknowledged) && len(d.Trace()) == 0 })
+		shares = slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool { return d.did(deliverylog.Acknowledged) && len(d.Trace()) == 0 })
 		return nil
 	})
 	return shares && err == nil
 }
 
 // longestRefusal is the longest time for which the handler refused a message that it handled after that.
-func longestRefusal(l *model.DeliveryLog) (longest time.Duration) {
+func longestRefusal(l *deliverylog.Log) (longest time.Duration) {
 	refusedSince := map[int]time.Duration{} // by message
 	for _, e := range l.Events {
 		since, refused := refusedSince[e.Message]
 		switch {
-		case e.What == model.HandlerError && !refused:
+		case e.What == deliverylog.HandlerError && !refused:
 			refusedSince[e.Message] = e.At
-		case e.What == model.Acknowledged && refused:
+		case e.What == deliverylog.Acknowledged && refused:
 			longest = max(longest, e.At-since)
 			delete(refusedSince, e.Message)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -117,7 +118,7 @@ func (s *suite) ordersOfEvents() [][]int {
 
 // comesTooEarly reports whether the sender would still wait for an earlier event.
 func (x *execution) comesTooEarly(s *plan.Step) bool {
-	isOpen := func(k int) bool { return !x.happened(k, model.Acknowledged) }
+	isOpen := func(k int) bool { return !x.happened(k, deliverylog.Acknowledged) }
 	return x.suite.input.isOrdered && slices.ContainsFunc(x.suite.firstKeys(s.Key-1), isOpen)
 }
 
@@ -139,11 +140,11 @@ func (s *eventWorkload) cleanResult(ctx context.Context, x *execution, n int, or
 		}
 	}
 	for _, k := range events {
-		if len(order) > 0 && !x.happened(k, model.Acknowledged) {
+		if len(order) > 0 && !x.happened(k, deliverylog.Acknowledged) {
 			if err := cmp.Or(x.deliverUntilDone(ctx, k, ""), x.jobs.AwaitCleanEvent(ctx)); err != nil {
 				return nil, err
 			}
-			if !x.happened(k, model.Acknowledged) {
+			if !x.happened(k, deliverylog.Acknowledged) {
 				return nil, fmt.Errorf("%w\nThat was the event %s, after all that are listed before it", x.refused(k), s.kind(k))
 			}
 		}
@@ -273,45 +274,45 @@ func countByName(byEvent [][]string) map[string]int {
 }
 
 // result judges the whole story, once all events are acknowledged. It logs the finding at the event that was acknowledged last.
-func (s *eventWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+func (s *eventWorkload) result(ctx context.Context, x *execution) (events []deliverylog.Event, right bool, err error) {
 	if len(x.dueMessages()) < len(x.deliveryCounts) {
 		return nil, true, nil
 	}
 	finding, err := s.countEffects(ctx, x)
-	if err == nil && s.Watches() && finding.What != model.ResultShort {
+	if err == nil && s.Watches() && finding.What != deliverylog.ResultShort {
 		var found observe.Result
 		if found, err = x.Lane.Data.Read(ctx, x.messages); err == nil {
 			err = s.AskOracle(s.deliverCleanly, func(o *observe.Oracle) error {
-				if watched := o.JudgeEvents(found, x.timeline()); watched.What != model.ResultMatches {
+				if watched := o.JudgeEvents(found, x.timeline()); watched.What != deliverylog.ResultMatches {
 					finding = watched
 				}
 				return nil
 			})
 		}
 	}
-	acks := x.find(0, model.Acknowledged)
+	acks := x.find(0, deliverylog.Acknowledged)
 	finding.Message = acks[len(acks)-1].Message
-	return []model.DeliveryEvent{finding}, finding.What == model.ResultMatches, err
+	return []deliverylog.Event{finding}, finding.What == deliverylog.ResultMatches, err
 }
 
 // countEffects counts the events that had each effect. The judge of the log sees only the repeats of one event.
-func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (model.DeliveryEvent, error) {
-	finding := model.DeliveryEvent{What: model.ResultMatches}
+func (s *eventWorkload) countEffects(ctx context.Context, x *execution) (deliverylog.Event, error) {
+	finding := deliverylog.Event{What: deliverylog.ResultMatches}
 	names, err := x.effectsOfEvents(ctx)
 	found := countByName(names)
 	// After a fault or the end of a lease, one event may make an effect that another one has made and not recorded.
-	mayRepeat := x.happened(0, append(faultsOfConnections(), model.ServerError, model.TimePasses)...) ||
+	mayRepeat := x.happened(0, append(faultsOfConnections(), deliverylog.ServerError, deliverylog.TimePasses)...) ||
 		(!s.Claimless && x.Now() > s.times.minLease/2)
 	for _, name := range slices.Sorted(maps.Keys(s.most)) {
-		isExternal := slices.ContainsFunc(x.find(0, model.EffectApplied), func(e model.DeliveryEvent) bool { return e.Detail == name })
+		isExternal := slices.ContainsFunc(x.find(0, deliverylog.EffectApplied), func(e deliverylog.Event) bool { return e.Detail == name })
 		tell := func(expected int) string {
 			return fmt.Sprintf("%s: expected for %d of the events, found for %d", cmp.Or(name, "the effect"), expected, found[name])
 		}
 		if found[name] < s.fewest[name] {
-			return model.DeliveryEvent{What: model.ResultShort, Detail: tell(s.fewest[name])}, err
+			return deliverylog.Event{What: deliverylog.ResultShort, Detail: tell(s.fewest[name])}, err
 		}
 		if found[name] > s.most[name] && !(isExternal && mayRepeat) {
-			finding = model.DeliveryEvent{What: model.ResultBeyond, Detail: tell(s.most[name])}
+			finding = deliverylog.Event{What: deliverylog.ResultBeyond, Detail: tell(s.most[name])}
 		}
 	}
 	return finding, err

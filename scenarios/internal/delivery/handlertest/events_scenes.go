@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -42,7 +42,7 @@ func (s *eventWorkload) scenes() sceneSet {
 	var crashes []playscenes.Scene
 	if s.CanCrashServer() {
 		crashes = append(crashes, newScene("the server crashed after the first event", "w1 deliver k1; "+string(plan.ServerCrashStep)).
-			Tagged(rows.ServerCrash).Showing(playscenes.Any(model.ServerCrashed)))
+			Tagged(rows.ServerCrash).Showing(playscenes.Any(deliverylog.ServerCrashed)))
 	}
 	return sceneSet{repeats: s.reordered(), faults: plainestFirst(broken), serverCrashes: crashes}
 }
@@ -70,7 +70,7 @@ func (s *eventWorkload) reordered() (scenes []playscenes.Scene) {
 func (s *eventWorkload) lateDuplicate(title string, late time.Duration) playscenes.Scene {
 	again := s.orderOfCheck(len(s.Config.Events) - 1)
 	steps := fmt.Sprintf("%s; clock by=%v; %s", s.story(""), late, inOrder(again...))
-	return newScene(title, steps).Showing(playscenes.Any(model.TimePasses), playscenes.Any(model.Delivered))
+	return newScene(title, steps).Showing(playscenes.Any(deliverylog.TimePasses), playscenes.Any(deliverylog.Delivered))
 }
 
 func (s *eventWorkload) cleanPaths() (paths []path) {

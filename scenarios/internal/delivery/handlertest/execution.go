@@ -30,7 +30,7 @@ type execution struct {
 	usedConsumers  []*consumer              // every consumer of the plan, including the crashed ones
 	deliveryCounts []int                    // deliveries so far, by message
 
-	hasUnusualKeys       bool          // see [model.UnusualKey]
+	hasUnusualKeys       bool          // see [deliverylog.UnusualKey]
 	hasStuckDelivery     bool          // a delivery has not returned, even after its context ended
 	hasSkippedStep       bool          // a step could not be taken
 	omittedPause         string        // describes a pause that the kit left out; empty: there is none

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -38,7 +39,7 @@ func (x *execution) locksBlockStart() bool {
 func (x *execution) consumer(ctx context.Context, step *plan.Step) (*consumer, error) {
 	slot := x.consumerIndex(step)
 	if c := x.consumers[slot]; c != nil && c.IsCutOff() && step.Verb == model.Deliver { // replace it, because it cannot reach its servers
-		c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
+		c.jobs.NoteFault(instance.Event{At: time.Now(), What: deliverylog.WorkerCrashed})
 		c.Kill()
 	}
 	if !x.mustStart(step) {
@@ -67,7 +68,7 @@ func (x *execution) start(ctx context.Context, worker int, offset int64) (*consu
 		x.suite.work.join(ctx, x, c, worker)
 	})
 	if err != nil && starting != nil && starting.jobs.HasMetFault() {
-		starting.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed})
+		starting.jobs.NoteFault(instance.Event{At: time.Now(), What: deliverylog.WorkerCrashed})
 		return x.start(ctx, worker, offset)
 	}
 	if err != nil {

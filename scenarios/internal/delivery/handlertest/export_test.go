@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
@@ -30,7 +30,7 @@ func WithPlayer(ctx context.Context, h adapters.Harness, do func(Player)) error 
 }
 
 // Steps plays steps as the search does.
-func (p Player) Steps(ctx context.Context, steps string) (*model.DeliveryLog, error) {
+func (p Player) Steps(ctx context.Context, steps string) (*deliverylog.Log, error) {
 	o, err := p.play(ctx, newScene("", steps), p.quickly())
 	if err != nil {
 		return nil, err

@@ -3,7 +3,7 @@ package handlertest
 import (
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -42,13 +42,13 @@ func markAfterRead(ofNew, ofDuplicate []request) []plan.RequestName {
 
 func (x *execution) logFailedChecks() {
 	for _, d := range x.begunDeliveries() {
-		if !d.did(model.Acknowledged) || !d.did(model.ServerError, model.LostRequest) || d.effectsSoFar() > 0 {
+		if !d.did(deliverylog.Acknowledged) || !d.did(deliverylog.ServerError, deliverylog.LostRequest) || d.effectsSoFar() > 0 {
 			continue
 		}
 		requests, check := x.requestsOf(d), x.suite.requestsOfCheck()
 		for i, stop := range d.Trace() {
 			if stop.Fault != plan.NoFault && slices.Contains(check, requests[i].sent) {
-				d.log(model.CheckFailed, "")
+				d.log(deliverylog.CheckFailed, "")
 				break
 			}
 		}

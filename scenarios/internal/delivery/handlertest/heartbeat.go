@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -106,7 +106,7 @@ const leakedHeartbeat = "a heartbeat that outlives its failed delivery, because 
 func (s *suite) sendsAfter(ctx context.Context, p *plan.Plan, limit time.Duration) (silence time.Duration, sends bool, err error) {
 	m := s.quickly().onNewWorkers().forPurpose(probing)
 	err = s.execute(ctx, p, m, func(ctx context.Context, x *execution) error {
-		if !p.IsFaultless() && x.lastDelivery().did(model.Acknowledged) {
+		if !p.IsFaultless() && x.lastDelivery().did(deliverylog.Acknowledged) {
 			return nil
 		}
 		if s.times.lease > longestWait {
@@ -137,6 +137,6 @@ func (x *execution) mayStillRenew() bool {
 	return slices.ContainsFunc(x.begunDeliveries(), func(d *delivery) bool {
 		hasSurvived := d.IsOver() && !d.consumer.IsDead()
 		failsEffect := d.step.Point == plan.BeforeEffect || d.step.FailedEffect > 0
-		return hasSurvived && failsEffect && d.did(model.EffectPanics, model.EffectFails, model.ServerError)
+		return hasSurvived && failsEffect && d.did(deliverylog.EffectPanics, deliverylog.EffectFails, deliverylog.ServerError)
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -53,7 +53,7 @@ type statusWriter struct {
 func (w *statusWriter) noteWrite() {
 	callers := w.status.worker.CallersHere()
 	inWebhook := callers[:max(0, len(callers)-w.outerCallers)]
-	w.status.firstWrite.CompareAndSwap(nil, &instance.Event{At: time.Now(), What: model.StatusWritten, Sent: callsite.Sent{Callers: inWebhook}})
+	w.status.firstWrite.CompareAndSwap(nil, &instance.Event{At: time.Now(), What: deliverylog.StatusWritten, Sent: callsite.Sent{Callers: inWebhook}})
 }
 
 func (w *statusWriter) WriteHeader(code int) {
@@ -104,7 +104,7 @@ func (d *delivery) logStatus(status int) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	for i, e := range slices.Backward(x.Events) {
-		isReturn := e.What == model.Acknowledged || e.What == model.HandlerError
+		isReturn := e.What == deliverylog.Acknowledged || e.What == deliverylog.HandlerError
 		if isReturn && e.Message == p.message && e.Delivery == p.number {
 			x.Events[i].Status = status
 			return
@@ -120,12 +120,12 @@ func (d *delivery) logEarlyStatus(status int, written *instance.Event) {
 	x, p := d.execution, d.parts[0]
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	isLaterRequest := func(e model.DeliveryEvent) bool {
+	isLaterRequest := func(e deliverylog.Event) bool {
 		isOfDelivery := e.Message == p.message && e.Delivery == p.number
-		return isOfDelivery && e.What == model.Statement && e.At > x.At(written.At)
+		return isOfDelivery && e.What == deliverylog.Statement && e.At > x.At(written.At)
 	}
 	if slices.ContainsFunc(x.Events, isLaterRequest) {
 		written.Detail = strconv.Itoa(status)
-		x.AddStop(model.DeliveryEvent{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, *written)
+		x.AddStop(deliverylog.Event{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, *written)
 	}
 }

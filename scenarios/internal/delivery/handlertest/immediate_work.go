@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -14,7 +14,7 @@ import (
 // deliveries. One more method is in usual_scenes.go.
 type immediateWork struct{ *suite }
 
-func (immediateWork) awaitResult(ctx context.Context, x *execution) ([]model.DeliveryEvent, bool, error) {
+func (immediateWork) awaitResult(ctx context.Context, x *execution) ([]deliverylog.Event, bool, error) {
 	return x.watched(ctx)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -71,7 +72,7 @@ func (e executionOfJobs) StartWorkers(ctx context.Context, n int) error {
 }
 func (e executionOfJobs) NamesWatchedKey(stop *instance.Stop) bool { return e.x.namesWatchedKey(stop) }
 
-func (e executionOfJobs) LogForAll(what model.DeliveryStep, detail string) {
+func (e executionOfJobs) LogForAll(what deliverylog.Step, detail string) {
 	e.x.logForAll(what, detail)
 }
 func (e executionOfJobs) LogCrash(i *instance.Instance, place string) {
@@ -147,7 +148,7 @@ func (x *execution) awaitJobs(ctx context.Context, look func() (jobs.Progress, e
 		return err
 	}
 	if due := x.dueMessages(); len(due) > 0 {
-		x.logFor(due[0], model.JobOverdue, overdue)
+		x.logFor(due[0], deliverylog.JobOverdue, overdue)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -33,7 +34,7 @@ func (s *suite) tryKeepingWorkers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if o.Violated() || o.Log.Has(model.HandlerError) || o.Log.Has(model.WorkerCrashed) {
+		if o.Violated() || o.Log.Has(deliverylog.HandlerError) || o.Log.Has(deliverylog.WorkerCrashed) {
 			return s.keepNoWorkers(ctx)
 		}
 	}
@@ -186,7 +187,7 @@ func (x *execution) warmUpRacers(ctx context.Context) error {
 			err = errors.Join(warmUp.takeSteps(ctx), warmUp.finishCleanJobs(ctx))
 		}
 		for _, d := range warmUp.begunDeliveries() {
-			d.consumer.isWarm.Store(d.did(model.Acknowledged))
+			d.consumer.isWarm.Store(d.did(deliverylog.Acknowledged))
 		}
 		if err = errors.Join(err, warmUp.end(ctx)); err != nil {
 			return err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -163,7 +163,7 @@ func (s *suite) tryLane(ctx context.Context, m mode, othersWork func() bool) (ok
 			return nil
 		}
 		right, err := x.compare(ctx)
-		if right && x.happened(1, model.Acknowledged) {
+		if right && x.happened(1, deliverylog.Acknowledged) {
 			ok = !x.canAge() || x.Age(ctx, time.Millisecond) == nil
 		}
 		return err

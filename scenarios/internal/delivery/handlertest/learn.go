@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -97,8 +98,8 @@ func (s messageWorkload) learn(ctx context.Context) error {
 			workTime = min(workTime, x.longestSilence()-x.Group.Lost)
 			deliveryTime = min(deliveryTime, x.Now())
 			s.clean.repeats = search.Repeats(d.Trace())
-			announced := x.find(1, model.EffectApplied, model.KeyedEffect, model.EffectWritten)
-			if slices.ContainsFunc(announced, func(e model.DeliveryEvent) bool { return e.Detail != "" }) {
+			announced := x.find(1, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten)
+			if slices.ContainsFunc(announced, func(e deliverylog.Event) bool { return e.Detail != "" }) {
 				s.clean.namesEffects = true
 			}
 			d.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -27,7 +28,7 @@ func (s *suite) learnEffects(ctx context.Context) error {
 	look := func(ctx context.Context, x *execution) error {
 		o, err := x.judge(ctx, twoMessages)
 		isProved := err == nil && o.IsProof()
-		if isProved && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(model.ResultShort)) {
+		if isProved && (o.Report.Reasons[0].Invariant == model.AtMostOneEffect || o.Log.Has(deliverylog.ResultShort)) {
 			s.clean.seenEarly.KeepEvidence(&o.Report)
 			s.Undecided(note.Unconfirmed, o.Report.Reasons[0].Sentence+" The scenes did not show that again. Does the code depend on chance?")
 		}
@@ -66,8 +67,8 @@ func (s *suite) learnEffects(ctx context.Context) error {
 // checkFirstOnlyEffects looks at the effects that only a customer's first message has, such as a welcome mail. The kit does not know
 // their rule, so it reports no violation. But the pass is partial if no message had the effect, or if two had it without a fault.
 func (x *execution) checkFirstOnlyEffects(title string) {
-	hadFault := x.happened(0, model.WorkerCrashed, model.LostRequest, model.LostReply, model.ServerError,
-		model.NetworkBroken, model.ServerCrashed, model.TimePasses)
+	hadFault := x.happened(0, deliverylog.WorkerCrashed, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.ServerError,
+		deliverylog.NetworkBroken, deliverylog.ServerCrashed, deliverylog.TimePasses)
 	for _, name := range x.suite.clean.firstOnlyEffects {
 		had := 0
 		for k := range x.deliveryCounts {
@@ -89,10 +90,10 @@ func (x *execution) checkFirstOnlyEffects(title string) {
 
 // hadEffectBeforeCheck reports whether a message had an effect outside of the kit's final redelivery. A real broker need not make that one.
 func (x *execution) hadEffectBeforeCheck(message int, name string) bool {
-	delivered := x.find(message, model.Delivered)
-	effects := x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect)
-	return slices.ContainsFunc(effects, func(e model.DeliveryEvent) bool {
-		return e.Detail == name && (jobs.IsOfJob(e) || delivered[e.Delivery-1].Detail != model.AsCheck)
+	delivered := x.find(message, deliverylog.Delivered)
+	effects := x.find(message, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.CommittedEffect)
+	return slices.ContainsFunc(effects, func(e deliverylog.Event) bool {
+		return e.Detail == name && (jobs.IsOfJob(e) || delivered[e.Delivery-1].Detail != deliverylog.AsCheck)
 	})
 }
 
@@ -140,7 +141,7 @@ func oncePerProcess(first, second, elsewhere []string) []string {
 }
 
 func (x *execution) providerRequests(message int) (lines []string) {
-	for _, e := range x.find(message, model.Statement) {
+	for _, e := range x.find(message, deliverylog.Statement) {
 		if e.Connection == 0 {
 			lines = append(lines, e.Detail)
 		}
@@ -150,7 +151,7 @@ func (x *execution) providerRequests(message int) (lines []string) {
 
 // effectNames reads the plan's own events, because the names in its log are masked.
 func (x *execution) effectNames(message int) (names []string) {
-	for _, e := range x.find(message, model.EffectApplied, model.KeyedEffect, model.CommittedEffect) {
+	for _, e := range x.find(message, deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.CommittedEffect) {
 		names = playscenes.AppendNew(names, e.Detail)
 	}
 	return names

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -74,12 +75,12 @@ func (s *suite) playInLockstep(ctx context.Context, scene playscenes.Scene, m mo
 }
 
 func (x *execution) hasSecondEffect() bool {
-	return len(x.find(1, model.EffectApplied, model.KeyedEffect)) > len(x.effectNames(1))
+	return len(x.find(1, deliverylog.EffectApplied, deliverylog.KeyedEffect)) > len(x.effectNames(1))
 }
 
 // lastWorkerWithEffect returns 0 if the message had no effect.
 func (x *execution) lastWorkerWithEffect() int {
-	effects := x.find(1, model.EffectApplied, model.KeyedEffect)
+	effects := x.find(1, deliverylog.EffectApplied, deliverylog.KeyedEffect)
 	if len(effects) == 0 {
 		return 0
 	}

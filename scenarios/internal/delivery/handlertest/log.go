@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -14,19 +14,19 @@ import (
 
 // This file writes and reads the events of a running plan.
 
-func (x *execution) log(d *delivery, p part, what model.DeliveryStep, detail string) {
+func (x *execution) log(d *delivery, p part, what deliverylog.Step, detail string) {
 	x.logSeen(d, p, instance.Event{At: time.Now(), What: what, Detail: detail})
 }
 
 func (x *execution) logSeen(d *delivery, p part, e instance.Event) {
 	d.consumer.noteDamage(e)
-	if e.What == model.NetworkBroken {
+	if e.What == deliverylog.NetworkBroken {
 		d.consumer.jobs.NoteFault(e)
 	}
 	e.Detail = x.messages.Anonymous(e.Detail)
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	x.AddStop(model.DeliveryEvent{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, e)
+	x.AddStop(deliverylog.Event{Message: p.message, Delivery: p.number, Worker: d.step.Worker}, e)
 }
 
 // noteDamage notes whether a fault makes the consumer unfit for later plans.
@@ -36,8 +36,8 @@ func (c *consumer) noteDamage(e instance.Event) {
 	}
 	c.isWarm.Store(false)
 	switch e.What {
-	case model.StandsBefore, model.StandsAfter, model.LateRequest, model.EffectFails, model.ServerError: // its connections are whole
-	case model.LostRequest, model.LostReply, model.LostLastReply:
+	case deliverylog.StandsBefore, deliverylog.StandsAfter, deliverylog.LateRequest, deliverylog.EffectFails, deliverylog.ServerError: // its connections are whole
+	case deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply:
 		c.lostConnection.Store(true)
 	default:
 		if e.Stop != nil && e.Stop.SparedJobs {
@@ -49,14 +49,14 @@ func (c *consumer) noteDamage(e instance.Event) {
 }
 
 // log notes an event for each message of the delivery.
-func (d *delivery) log(what model.DeliveryStep, detail string) {
+func (d *delivery) log(what deliverylog.Step, detail string) {
 	for _, p := range d.parts {
 		d.execution.log(d, p, what, detail)
 	}
 }
 
 // logFor notes an event at the last delivery of a message, if it has one.
-func (x *execution) logFor(message int, what model.DeliveryStep, detail string) {
+func (x *execution) logFor(message int, what deliverylog.Step, detail string) {
 	for _, d := range slices.Backward(x.begunDeliveries()) {
 		if at := slices.IndexFunc(d.parts, func(p part) bool { return p.message == message }); at >= 0 {
 			x.log(d, d.parts[at], what, detail)
@@ -66,11 +66,11 @@ func (x *execution) logFor(message int, what model.DeliveryStep, detail string) 
 }
 
 // logForAll notes an event of the whole plan.
-func (x *execution) logForAll(what model.DeliveryStep, detail string) {
+func (x *execution) logForAll(what deliverylog.Step, detail string) {
 	x.logForAllAt(time.Now(), what, detail)
 }
 
-func (x *execution) logForAllAt(at time.Time, what model.DeliveryStep, detail string) {
+func (x *execution) logForAllAt(at time.Time, what deliverylog.Step, detail string) {
 	if deliveries := x.begunDeliveries(); len(deliveries) > 0 {
 		last := deliveries[len(deliveries)-1]
 		x.logSeen(last, last.parts[0], instance.Event{At: at, What: what, Detail: detail})
@@ -79,34 +79,34 @@ func (x *execution) logForAllAt(at time.Time, what model.DeliveryStep, detail st
 
 // logDelivery notes that a message is delivered. At its first delivery it adds what the judge has to know about the message.
 func (x *execution) logDelivery(d *delivery, p part, why string) {
-	x.log(d, p, model.Delivered, why)
+	x.log(d, p, deliverylog.Delivered, why)
 	if p.number > 1 {
 		return
 	}
 	for _, name := range x.suite.clean.effectNames {
-		x.log(d, p, model.EffectExpected, name)
+		x.log(d, p, deliverylog.EffectExpected, name)
 	}
 	if p.sent.Kind != "" {
-		x.log(d, p, model.OfKind, p.sent.Kind)
+		x.log(d, p, deliverylog.OfKind, p.sent.Kind)
 	}
 	for _, fact := range x.suite.program.facts() {
 		x.log(d, p, fact, "")
 	}
 	switch {
 	case x.hasUnusualKey(p.message):
-		x.log(d, p, model.UnusualKey, "")
+		x.log(d, p, deliverylog.UnusualKey, "")
 	case x.hasUnusualKeys:
-		x.log(d, p, model.UnusualKey, model.PlainKey)
+		x.log(d, p, deliverylog.UnusualKey, deliverylog.PlainKey)
 	}
 	if x.reusesKey(p.message) {
 		r, _ := reuseIn(x.Plan, p.message)
-		x.log(d, p, model.ReusedKey, r.part)
+		x.log(d, p, deliverylog.ReusedKey, r.part)
 	}
 	if x.suite.Config.MayRepeat {
-		x.log(d, p, model.MayRepeat, "")
+		x.log(d, p, deliverylog.MayRepeat, "")
 	}
 	if x.suite.Config.RenewsClaims && isOnlySlowWork(x.Plan) {
-		x.log(d, p, model.RenewsClaims, "")
+		x.log(d, p, deliverylog.RenewsClaims, "")
 	}
 }
 
@@ -125,33 +125,33 @@ func isOnlySlowWork(p *plan.Plan) bool {
 func (d *delivery) logStop(e instance.Event) {
 	parts := d.parts
 	switch {
-	case e.What == model.WorkerCrashed && e.Stop.SparedJobs:
+	case e.What == deliverylog.WorkerCrashed && e.Stop.SparedJobs:
 		d.hasReturned.Store(true) // further calls to a provider are those of jobs
-	case e.What == model.WorkerCrashed:
+	case e.What == deliverylog.WorkerCrashed:
 		d.execution.logCrashAt(d.consumer, e.Detail)
 		return
 	case d.hasAbandoned(e): // the end of its context excuses no more than the judge says
 		return
-	case e.What == model.LostReply && d.isLastRequest(e.Stop):
-		e.What = model.LostLastReply
-	case e.What == model.EffectFails && e.Stop.Remote && e.Stop.Name == "":
-		e.What, e.Detail = model.ServerError, model.ProviderUnavailable
-	case e.What == model.StandsBefore && e.Stop.Point == plan.AfterComplete:
-		e.What = model.StandsAfter
-	case e.What == model.Statement || e.What == model.WaitsForLock:
+	case e.What == deliverylog.LostReply && d.isLastRequest(e.Stop):
+		e.What = deliverylog.LostLastReply
+	case e.What == deliverylog.EffectFails && e.Stop.Remote && e.Stop.Name == "":
+		e.What, e.Detail = deliverylog.ServerError, deliverylog.ProviderUnavailable
+	case e.What == deliverylog.StandsBefore && e.Stop.Point == plan.AfterComplete:
+		e.What = deliverylog.StandsAfter
+	case e.What == deliverylog.Statement || e.What == deliverylog.WaitsForLock:
 		parts = parts[:1]
 	}
 	for _, p := range parts {
 		d.execution.logSeen(d, p, e)
 		if d.breaksEffectRequest(e) {
-			d.execution.logSeen(d, p, instance.Event{At: e.At, What: model.WorkRefused})
+			d.execution.logSeen(d, p, instance.Event{At: e.At, What: deliverylog.WorkRefused})
 		}
 	}
 }
 
 // hasAbandoned reports whether an event only shows that the client has given a request up after its context had ended.
 func (d *delivery) hasAbandoned(e instance.Event) bool {
-	isLost := e.What == model.LostRequest || e.What == model.LostReply
+	isLost := e.What == deliverylog.LostRequest || e.What == deliverylog.LostReply
 	if !isLost || e.Stop.Reply.Broken != "" || d.consumer.HasProcesses() {
 		return false
 	}
@@ -160,7 +160,7 @@ func (d *delivery) hasAbandoned(e instance.Event) bool {
 
 // breaksEffectRequest reports whether an event is a fault at the request that writes a watched effect, or that of ApplyTx.
 func (d *delivery) breaksEffectRequest(e instance.Event) bool {
-	faults := []model.DeliveryStep{model.ServerError, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken}
+	faults := []deliverylog.Step{deliverylog.ServerError, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.NetworkBroken}
 	if !slices.Contains(faults, e.What) || e.Stop == nil || e.Stop.Request == nil {
 		return false
 	}
@@ -187,14 +187,14 @@ func (x *execution) logCrash(c *consumer) { x.logCrashAt(c, "") }
 
 // logCrashAt also names the place, such as "before COMMIT".
 func (x *execution) logCrashAt(c *consumer, place string) {
-	c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.WorkerCrashed, Detail: place})
+	c.jobs.NoteFault(instance.Event{At: time.Now(), What: deliverylog.WorkerCrashed, Detail: place})
 	x.logCrashOfDeliveries(c.Instance, place)
 }
 
 func (x *execution) logCrashOfDeliveries(i *instance.Instance, place string) {
 	for _, d := range x.begunDeliveries() {
 		if d.consumer.Instance == i && !d.hasReturned.Load() {
-			d.log(model.WorkerCrashed, place)
+			d.log(deliverylog.WorkerCrashed, place)
 		}
 	}
 }
@@ -209,7 +209,7 @@ func (x *execution) withoutIDs(text string) string {
 }
 
 // find returns the events of these kinds for a message; 0: for all.
-func (x *execution) find(message int, steps ...model.DeliveryStep) (found []model.DeliveryEvent) {
+func (x *execution) find(message int, steps ...deliverylog.Step) (found []deliverylog.Event) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	for _, e := range x.Events {
@@ -220,24 +220,24 @@ func (x *execution) find(message int, steps ...model.DeliveryStep) (found []mode
 	return found
 }
 
-func (x *execution) happened(message int, steps ...model.DeliveryStep) bool {
+func (x *execution) happened(message int, steps ...deliverylog.Step) bool {
 	return len(x.find(message, steps...)) > 0
 }
 
 // did reports whether the delivery's first message has such an event.
-func (d *delivery) did(steps ...model.DeliveryStep) bool {
+func (d *delivery) did(steps ...deliverylog.Step) bool {
 	p := d.parts[0]
-	return slices.ContainsFunc(d.execution.find(p.message, steps...), func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
+	return slices.ContainsFunc(d.execution.find(p.message, steps...), func(e deliverylog.Event) bool { return e.Delivery == p.number })
 }
 
 func (d *delivery) acknowledged(p part) bool {
-	acks := d.execution.find(p.message, model.Acknowledged)
-	return slices.ContainsFunc(acks, func(e model.DeliveryEvent) bool { return e.Delivery == p.number })
+	acks := d.execution.find(p.message, deliverylog.Acknowledged)
+	return slices.ContainsFunc(acks, func(e deliverylog.Event) bool { return e.Delivery == p.number })
 }
 
 func (d *delivery) began() time.Duration {
 	p := d.parts[0]
-	return d.execution.find(p.message, model.Delivered)[p.number-1].At
+	return d.execution.find(p.message, deliverylog.Delivered)[p.number-1].At
 }
 
 // longestSilence is the longest time between two events. A busy machine delays each request a little, and slow work one a lot.

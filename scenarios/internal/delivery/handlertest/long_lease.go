@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goroutines"
@@ -162,5 +163,5 @@ func (x *execution) refusesRival(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	rival := x.lastDelivery()
-	return rival.effectsSoFar() == 0 && !rival.did(model.WaitsForLock), nil
+	return rival.effectsSoFar() == 0 && !rival.did(deliverylog.WaitsForLock), nil
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
@@ -86,13 +86,13 @@ func (d *delivery) logIfSetAside(ctx context.Context, out adapters.Outgoing, end
 		if l.IsMoved(out, end.Published, written) {
 			c.mustExit.Store(true) // it must not read the copy
 			l.hasMoved.Store(true)
-			d.log(model.MessageAside, "")
+			d.log(deliverylog.MessageAside, "")
 			return nil
 		}
 	}
 	failedAsRedelivery := failures > 0 && isAgain && l.Acks
 	if l.Skips && (failures > 1 || failedAsRedelivery) {
-		d.log(model.MessageAside, "")
+		d.log(deliverylog.MessageAside, "")
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (d *delivery) hasLeftUsualPath() bool {
 			return true
 		}
 	}
-	return d.did(model.EffectFails, model.ServerError, model.LostReply)
+	return d.did(deliverylog.EffectFails, deliverylog.ServerError, deliverylog.LostReply)
 }
 
 // followUp is what a loop does after its commit or its nack, such as the release of a lock.
@@ -246,7 +246,7 @@ func (d *delivery) awaitFollowUp(ctx context.Context, failed bool) {
 
 // failures counts what may have made the loop try a message again.
 func (x *execution) failures(message int) int {
-	n := len(x.find(message, model.EffectFails, model.LostRequest, model.LostReply, model.LostLastReply))
+	n := len(x.find(message, deliverylog.EffectFails, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply))
 	for _, d := range x.begunDeliveries() {
 		for _, stop := range d.Trace() {
 			if d.delivers(message) && stop.Reply.Failed {
@@ -254,8 +254,8 @@ func (x *execution) failures(message int) int {
 			}
 		}
 	}
-	for _, e := range x.find(message, model.ServerError) {
-		if e.Detail == model.ProviderUnavailable {
+	for _, e := range x.find(message, deliverylog.ServerError) {
+		if e.Detail == deliverylog.ProviderUnavailable {
 			n++
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -75,7 +75,7 @@ func (x *execution) readAfterPause(ctx context.Context, pause time.Duration) (ob
 	return x.Lane.Data.Read(ctx, x.messages)
 }
 
-func (s messageWorkload) result(ctx context.Context, x *execution) (events []model.DeliveryEvent, right bool, err error) {
+func (s messageWorkload) result(ctx context.Context, x *execution) (events []deliverylog.Event, right bool, err error) {
 	if !s.Watches() {
 		return nil, true, nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -108,7 +108,7 @@ func (d *delivery) leftBehind() string {
 			delete(open, r.Session)
 		}
 	}
-	if d.did(model.Acknowledged) {
+	if d.did(deliverylog.Acknowledged) {
 		kept = append(kept, "done")
 	}
 	return strings.Join(kept, "\n")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -50,7 +50,7 @@ const (
 func (s messageWorkload) repeated() []playscenes.Scene {
 	return []playscenes.Scene{
 		newScene("the message came twice, one after the other", "w1 deliver k1; w2 deliver k1").
-			Tagged(rows.Duplicates).Showing(playscenes.In(1, model.Acknowledged), begins(2)),
+			Tagged(rows.Duplicates).Showing(playscenes.In(1, deliverylog.Acknowledged), begins(2)),
 		newScene("two messages had the same content", "w1 deliver k1; w2 deliver k2"),
 		newScene("three messages had similar ids", "w1 deliver k1; w2 deliver k2; w1 deliver k3"),
 		newScene("two workers received the message at once", stalls+"; w2 deliver k1; w1 continue").Tagged(rows.Races).
@@ -64,12 +64,12 @@ func (s messageWorkload) rivals() playscenes.Moment {
 	if s.clean.sharesLock || s.workers.isOneProcess || s.Upstream == "" {
 		return begins(2)
 	}
-	return playscenes.In(2, model.Statement, model.WaitsForLock, model.HandlerError, model.Acknowledged)
+	return playscenes.In(2, deliverylog.Statement, deliverylog.WaitsForLock, deliverylog.HandlerError, deliverylog.Acknowledged)
 }
 
 // The next four functions return moments. Each takes the number of a delivery of the first message.
-func begins(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Delivered) }
-func goesOn(delivery int) playscenes.Moment { return playscenes.In(delivery, model.Continues) }
+func begins(delivery int) playscenes.Moment { return playscenes.In(delivery, deliverylog.Delivered) }
+func goesOn(delivery int) playscenes.Moment { return playscenes.In(delivery, deliverylog.Continues) }
 func fails(delivery int) playscenes.Moment {
 	return playscenes.In(delivery, instance.Traces(plan.EffectRequestLost)...)
 }
@@ -103,12 +103,12 @@ func (s messageWorkload) aroundEffect() []playscenes.Scene {
 		newScene("the effect failed six times", strings.Repeat(effectFails+"; ", 5)+effectFails).
 			Tagged(rows.FailedEffects).Showing(fails(0).Times(6)...),
 		newScene("a worker crashed while another one received the message", stalls+"; w2 deliver k1; w1 crash").
-			Tagged(rows.Crashes).Showing(s.rivals(), playscenes.In(1, model.WorkerCrashed)),
+			Tagged(rows.Crashes).Showing(s.rivals(), playscenes.In(1, deliverylog.WorkerCrashed)),
 		newScene("the effect failed after another worker had received the message", stalls+"; w2 deliver k1; w1 continue fault=effect-request-lost").
 			Showing(s.rivals(), fails(1)),
 		newScene("a worker crashed right after it had acknowledged the message", "w1 deliver k1 fault=crash point=after-complete").
 			Tagged(rows.Crashes).
-			Showing(playscenes.In(1, model.Acknowledged), playscenes.In(1, model.WorkerCrashed)),
+			Showing(playscenes.In(1, deliverylog.Acknowledged), playscenes.In(1, deliverylog.WorkerCrashed)),
 	}
 }
 
@@ -133,13 +133,13 @@ func (s messageWorkload) refusedOften() []playscenes.Scene {
 	}
 	steps := "w1 deliver k1 fault=crash point=before-effect" + strings.Repeat("; w2 deliver k1", refusals)
 	scene := newScene(fmt.Sprintf("a worker crashed, and the message came %d more times within its lease", refusals), steps).
-		Showing(playscenes.In(1, model.WorkerCrashed), begins(1+refusals))
+		Showing(playscenes.In(1, deliverylog.WorkerCrashed), begins(1+refusals))
 	scene.MayBlock = true
 	return []playscenes.Scene{scene.Tagged(rows.Crashes)}
 }
 
 func comesAgain(title string, after time.Duration) playscenes.Scene {
-	return newScene(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, model.Acknowledged), begins(2).Later(after))
+	return newScene(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k1", after)).Showing(playscenes.In(1, deliverylog.Acknowledged), begins(2).Later(after))
 }
 
 // lateDuplicate has a new message before the duplicate, because a handler may prune its records as it goes.
@@ -148,7 +148,7 @@ func (s messageWorkload) lateDuplicate(title string, after time.Duration) playsc
 		return comesAgain(title, after)
 	}
 	return newScene(title, fmt.Sprintf("w1 deliver k1; clock by=%v; w2 deliver k2; w2 deliver k1", after)).
-		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, model.Delivered).Later(after), begins(2))
+		Showing(playscenes.In(1, deliverylog.Acknowledged), playscenes.Of(2, deliverylog.Delivered).Later(after), begins(2))
 }
 
 // takesOver returns steps in which w2 gets the message some time after the first step has stopped w1. Then w1 goes on.
@@ -179,18 +179,18 @@ func (s messageWorkload) pauses() []playscenes.Scene {
 	renews := declaresShortHeartbeat || s.times.renewsClaim
 	if renews {
 		scenes = append(scenes, newScene("one renewal of the claim failed", s.disturbsRenewal(plan.RenewalFails)).
-			Tagged(rows.ServerErrors).Showing(playscenes.In(1, model.ServerError), begins(2)).
+			Tagged(rows.ServerErrors).Showing(playscenes.In(1, deliverylog.ServerError), begins(2)).
 			Unless("the worker renews no claim while it is at work", stands(1)))
 	}
 	if renews && s.canSlowDown() {
 		scenes = append(scenes, newScene("the program shut down during the work", s.disturbsRenewal(plan.RenewalMeetsShutdown)).
-			Tagged(rows.Shutdowns).Showing(playscenes.In(1, model.ContextEnded), begins(2)).
+			Tagged(rows.Shutdowns).Showing(playscenes.In(1, deliverylog.ContextEnded), begins(2)).
 			Unless("the worker renews no claim while it is at work", stands(1)))
 	}
 	if (s.times.hasHeartbeat && s.times.lease <= config.HandlerLease) || declaresShortHeartbeat {
 		scenes = append(scenes, newScene("the heartbeat of a worker went on after another one had finished the message",
 			fmt.Sprintf("%s fault=stall; clock by=%v; w1 crash; clock by=%v; w2 deliver k1", takesOver(isCutOff, pause), s.times.lease, pause)).
-			Showing(playscenes.In(2, model.Acknowledged), playscenes.In(1, model.Statement), playscenes.In(1, model.WorkerCrashed)))
+			Showing(playscenes.In(2, deliverylog.Acknowledged), playscenes.In(1, deliverylog.Statement), playscenes.In(1, deliverylog.WorkerCrashed)))
 	}
 	return scenes
 }
@@ -215,7 +215,7 @@ func (s *suite) lateFailures() []playscenes.Scene {
 		}),
 		s.afterTakeover(func(first string) playscenes.Scene {
 			return newScene("a worker failed after its lease was over, and another one had finished the message", takesOver(first, pause)+" fault=effect-request-lost").
-				Showing(playscenes.In(2, model.Acknowledged), goesOn(1), fails(1))
+				Showing(playscenes.In(2, deliverylog.Acknowledged), goesOn(1), fails(1))
 		}),
 	}
 }
@@ -246,7 +246,7 @@ func (s *suite) lateRequests() (scenes []playscenes.Scene) {
 // one is cut off instead.
 func (s *suite) afterTakeover(with func(first string) playscenes.Scene) playscenes.Scene {
 	const keepsLock = "the second worker waits for a lock of the first one"
-	waits := playscenes.In(2, model.WaitsForLock)
+	waits := playscenes.In(2, deliverylog.WaitsForLock)
 	scene := with(stalls)
 	switch {
 	case s.Claimless:
@@ -325,7 +325,7 @@ func (s messageWorkload) serverCrashes() []playscenes.Scene {
 	return []playscenes.Scene{newScene("the server crashed, with one message done and one at work",
 		fmt.Sprintf("w1 deliver k1; w2 deliver k2 fault=stall point=after-effect; %s; w2 continue", plan.ServerCrashStep)).
 		Tagged(rows.ServerCrash).
-		Showing(playscenes.In(1, model.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(model.ServerCrashed))}
+		Showing(playscenes.In(1, deliverylog.Acknowledged), playscenes.Of(2, instance.Traces(plan.Stall)...), playscenes.Any(deliverylog.ServerCrashed))}
 }
 
 func (s messageWorkload) earlyJobs() (scenes []playscenes.Scene) {

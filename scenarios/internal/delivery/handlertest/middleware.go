@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -84,7 +84,7 @@ func (s *httpServer) deliver(ctx context.Context, m adapters.Message) error {
 		case !keys.replace(key):
 			return e.response.asError()
 		}
-		d.log(model.KeyReplaced, "")
+		d.log(deliverylog.KeyReplaced, "")
 	}
 }
 
@@ -181,7 +181,7 @@ func (e *exchange) work(ctx context.Context, w http.ResponseWriter) {
 func (e *exchange) read() error {
 	d := e.delivery
 	design := &d.execution.suite.http
-	hadEffect := d.execution.happened(d.parts[0].message, model.EffectApplied)
+	hadEffect := d.execution.happened(d.parts[0].message, deliverylog.EffectApplied)
 	hasResult := e.response.hasReceipt() || hadEffect
 	isReplay := !e.hasRun.Load() && design.replays && hasResult
 	mayBeAboutOther := d.reusesKey() && !hadEffect // "finished" then refuses the request, because the other one has its key
@@ -190,7 +190,7 @@ func (e *exchange) read() error {
 		return e.refusal()
 	}
 	if isReplay && !d.execution.hasEmptyResult() {
-		returned := instance.Event{At: time.Now(), What: model.WrapperReturned, Detail: e.response.describeReplay(design.first, d.parts[0])}
+		returned := instance.Event{At: time.Now(), What: deliverylog.WrapperReturned, Detail: e.response.describeReplay(design.first, d.parts[0])}
 		if e.firstWrite != nil {
 			returned.Sent = e.firstWrite.Sent
 		}

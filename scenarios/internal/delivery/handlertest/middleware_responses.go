@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file compares the responses of a middleware.
@@ -106,7 +106,7 @@ func (r response) isReplayOf(first response) bool {
 	return r.hasBodyOf(first) || (r.isSuccess() && looksLikeWork)
 }
 
-// describeReplay returns the detail of [model.WrapperReturned]. first is the response to a new request.
+// describeReplay returns the detail of [deliverylog.WrapperReturned]. first is the response to a new request.
 func (r response) describeReplay(first response, p part) string {
 	number := receipts.FindStringSubmatch(r.body)
 	switch {
@@ -119,7 +119,7 @@ func (r response) describeReplay(first response, p part) string {
 	case r.mediaType != first.mediaType:
 		return fmt.Sprintf("of the type `%s`, and the first one was of the type `%s`", r.mediaType, first.mediaType)
 	}
-	return model.ResultOfDelivery + number[2]
+	return deliverylog.ResultOfDelivery + number[2]
 }
 
 // isOwnReport reports whether a middleware says something of its own with status 200, as services do whose clients read an error

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -66,7 +66,7 @@ func (s *suite) findBorrowers(ctx context.Context) (borrowers, error) {
 			if err := x.extend(ctx, p.Steps[i]); err != nil {
 				return err
 			}
-			borrows[i] = own.Requests() == ownBefore && other.Requests() > otherBefore && x.happened(i+1, model.Acknowledged)
+			borrows[i] = own.Requests() == ownBefore && other.Requests() > otherBefore && x.happened(i+1, deliverylog.Acknowledged)
 		}
 		hasEffect := len(x.dueMessages()) > 0 && s.input.eachHasEffect // a refusal may have another cause
 		if x.Group.IgnoresServers() && hasEffect {
@@ -111,7 +111,7 @@ func (s *suite) askAboutSharedClient(ctx context.Context) error {
 	}
 	p := planOf("w1 deliver k1 held=1; w2 deliver k2 process=shared")
 	return s.execute(ctx, p, s.quickly().forPurpose(probing), func(ctx context.Context, x *execution) (err error) {
-		refusals := x.find(2, model.HandlerError)
+		refusals := x.find(2, deliverylog.HandlerError)
 		if len(refusals) > 0 && len(x.lastDelivery().Trace()) == 0 {
 			s.Undecided(note.SharedClient, fmt.Sprintf("a second delivery through one handler failed with %q, before it had sent a request. "+
 				"If deliveries share one connection, they can also commit or roll back each other's writes: use a pool. "+

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -28,7 +29,7 @@ func (x *execution) compare(ctx context.Context) (right bool, err error) {
 // dueMessages returns the messages that must have had their effect by now.
 func (x *execution) dueMessages() (due []int) {
 	for k := 1; k <= len(x.deliveryCounts); k++ {
-		if x.happened(k, model.Acknowledged) && (!x.happened(k, model.MessageAside) || x.Plan.IsFaultless()) {
+		if x.happened(k, deliverylog.Acknowledged) && (!x.happened(k, deliverylog.MessageAside) || x.Plan.IsFaultless()) {
 			due = append(due, k)
 		}
 	}
@@ -36,11 +37,11 @@ func (x *execution) dueMessages() (due []int) {
 }
 
 // watched compares the team's data with that of clean deliveries.
-func (x *execution) watched(ctx context.Context) (events []model.DeliveryEvent, right bool, err error) {
+func (x *execution) watched(ctx context.Context) (events []deliverylog.Event, right bool, err error) {
 	dead, err := x.Lane.Data.DeadLetters(ctx, x.messages)
 	for _, k := range dead {
-		if !x.happened(k, model.MessageAside) {
-			x.logFor(k, model.MessageAside, "")
+		if !x.happened(k, deliverylog.MessageAside) {
+			x.logFor(k, deliverylog.MessageAside, "")
 		}
 	}
 	if err != nil {
@@ -62,7 +63,7 @@ func (x *execution) hasEffects(ctx context.Context) (bool, error) {
 		least = max(least, 1)
 	}
 	lacksEffect := func(k int) bool {
-		announced := x.find(k, model.EffectApplied, model.KeyedEffect)
+		announced := x.find(k, deliverylog.EffectApplied, deliverylog.KeyedEffect)
 		written := rows[observe.RowID(x.messages.All[k-1].Event)]
 		return len(announced)+len(written) < least
 	}
@@ -78,7 +79,7 @@ func (x *execution) committed(ctx context.Context) (map[string][]observe.Row, er
 }
 
 // finish ends the plan's consumers, and returns its log with the committed effects.
-func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLog, error) {
+func (x *execution) finish(ctx context.Context, title string) (*deliverylog.Log, error) {
 	if err := x.end(ctx); err != nil {
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 		for _, p := range d.parts {
 			for _, row := range rows[observe.RowID(p.sent.Event)] {
 				if row.Delivery == p.number {
-					x.log(d, p, model.CommittedEffect, row.Name)
+					x.log(d, p, deliverylog.CommittedEffect, row.Name)
 				}
 			}
 		}
@@ -95,29 +96,29 @@ func (x *execution) finish(ctx context.Context, title string) (*model.DeliveryLo
 	x.logFailedChecks()
 	for _, d := range x.begunDeliveries() {
 		if d.HasStoppedRenewing() { // a slow heartbeat may lose its claim to one failure, but it must go on
-			d.log(model.RenewsClaims, "")
+			d.log(deliverylog.RenewsClaims, "")
 		}
 	}
 	s := x.suite
 	switch {
-	case !x.happened(0, model.EffectPanics):
+	case !x.happened(0, deliverylog.EffectPanics):
 	case x.survivesPanics() || x.hasRecoveredPanic():
-		x.logForAll(model.SurvivesPanics, "")
+		x.logForAll(deliverylog.SurvivesPanics, "")
 	case s.Upstream == "":
-		x.logForAll(model.SharesMemory, "")
+		x.logForAll(deliverylog.SharesMemory, "")
 	}
 	if s.http.isMiddleware.Load() {
 		servers := ""
 		if x.isOneProcess() {
-			servers = model.InSameProcess
+			servers = deliverylog.InSameProcess
 		}
-		x.logForAll(model.OfMiddleware, servers)
+		x.logForAll(deliverylog.OfMiddleware, servers)
 	}
-	if x.happened(0, model.WindowOver) {
-		x.logForAll(model.ResultsShared, "")
+	if x.happened(0, deliverylog.WindowOver) {
+		x.logForAll(deliverylog.ResultsShared, "")
 	}
 	if x.omittedPause != "" {
-		x.logForAll(model.PauseLeftOut, x.omittedPause)
+		x.logForAll(deliverylog.PauseLeftOut, x.omittedPause)
 	}
 	return x.Recorded(title, s.times.minLease), err
 }
@@ -154,7 +155,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 		x.RuleOut(leaseIsTooLong)
 	}
 	o := x.Judge(scene, l, !allFired || x.hasSkippedStep, happened)
-	if x.hasEmptyResult() && !x.happened(1, model.Acknowledged) {
+	if x.hasEmptyResult() && !x.happened(1, deliverylog.Acknowledged) {
 		o.Report.Effects.None = 0 // the wrapper has refused the result, and the kit did not deliver the message again
 	}
 	if o.Violated() {
@@ -167,7 +168,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	}
 	o.Shortcuts |= x.shortcutsTaken(l)
 	o.JobWait = x.jobs.JobWait()
-	o.HasAdapter = x.suite.clean.isWrapper || l.Has(model.OfMiddleware)
+	o.HasAdapter = x.suite.clean.isWrapper || l.Has(deliverylog.OfMiddleware)
 	timing := intime.Deliveries{Log: l, Took: x.Now(), Paused: x.plannedPause, Blocked: x.Group.Guessed, Unplanned: unplanned}
 	hasUnavoidableRepeat := o.Report.Counts.Unavoidable > 0 && !x.suite.Config.MayRepeat
 	isLate := hasUnavoidableRepeat && timing.OutlastLease()
@@ -177,7 +178,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 	if x.Group.Guessed > 0 {
 		x.suite.coverage.guessed.Add(1)
 	}
-	failsWithoutFault := x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(model.Acknowledged)
+	failsWithoutFault := x.Plan.IsUndisturbed() && o.IsProof() && !l.Has(deliverylog.Acknowledged)
 	if o.Misuse == nil && failsWithoutFault {
 		o.Misuse = setUpError(l.Events) // each delivery failed after its effect
 	}
@@ -186,7 +187,7 @@ func (x *execution) judge(ctx context.Context, scene playscenes.Scene) (*playsce
 
 // unplannedDelay is by how much the steps took longer than their pauses and their work.
 func (x *execution) unplannedDelay() time.Duration {
-	driverHasWaited := x.happened(0, model.NetworkBroken, model.ServerCrashed, model.LostRequest)
+	driverHasWaited := x.happened(0, deliverylog.NetworkBroken, deliverylog.ServerCrashed, deliverylog.LostRequest)
 	if driverHasWaited || x.suite.times.pollsForClaim {
 		return 0
 	}
@@ -204,12 +205,12 @@ func (x *execution) noteFiredFaults() (allFired bool) {
 			continue
 		}
 		if fired && f.IsError() { // the proxy spares some requests, so ask the log
-			fired = d.did(model.ServerError) || (d.step.Point == plan.InJob && x.happened(0, model.ServerError))
+			fired = d.did(deliverylog.ServerError) || (d.step.Point == plan.InJob && x.happened(0, deliverylog.ServerError))
 		}
-		if f == plan.Conflict && fired && d.did(model.Acknowledged) {
+		if f == plan.Conflict && fired && d.did(deliverylog.Acknowledged) {
 			x.suite.coverage.retriesConflicts.Store(true)
 		}
-		x.suite.noteFault(f, fired, d.did(model.Retried))
+		x.suite.noteFault(f, fired, d.did(deliverylog.Retried))
 		if !fired && d.parts[0].number <= 1 { // a duplicate does not come to the effect, so its fault need not fire
 			allFired = false
 		}
@@ -218,10 +219,10 @@ func (x *execution) noteFiredFaults() (allFired bool) {
 }
 
 // asLogged returns a plan without the faults and steps that have left no trace in its log.
-func asLogged(p *plan.Plan, l *model.DeliveryLog) *plan.Plan {
+func asLogged(p *plan.Plan, l *deliverylog.Log) *plan.Plan {
 	steps := slices.DeleteFunc(slices.Clone(p.Steps), func(s plan.Step) bool {
-		trace, has := map[model.Kind]model.DeliveryStep{
-			plan.CrashStep: model.WorkerCrashed, plan.ClockStep: model.TimePasses, plan.ServerCrashStep: model.ServerCrashed,
+		trace, has := map[model.Kind]deliverylog.Step{
+			plan.CrashStep: deliverylog.WorkerCrashed, plan.ClockStep: deliverylog.TimePasses, plan.ServerCrashStep: deliverylog.ServerCrashed,
 		}[s.Verb]
 		return has && !l.Has(trace)
 	})
@@ -230,7 +231,7 @@ func asLogged(p *plan.Plan, l *model.DeliveryLog) *plan.Plan {
 		if !slices.ContainsFunc(instance.Traces(s.Fault), l.Has) {
 			s.Fault = plan.NoFault
 		}
-		if !l.Has(model.LateRequest) {
+		if !l.Has(deliverylog.LateRequest) {
 			s.Held = 0
 		}
 	}

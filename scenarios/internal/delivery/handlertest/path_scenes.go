@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -85,12 +85,12 @@ func (s *suite) sweep(p path, places []playscenes.Place) playscenes.Sweep {
 }
 
 // in returns a moment of the delivery that takes the path.
-func (p path) in(oneOf ...model.DeliveryStep) playscenes.Moment {
+func (p path) in(oneOf ...deliverylog.Step) playscenes.Moment {
 	return playscenes.Moment{Message: p.key, Delivery: p.delivery, OneOf: oneOf}
 }
 
 func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes.Place) playscenes.Scene {
-	rivalComes := playscenes.Moment{Message: p.key, Delivery: p.delivery + 1, OneOf: []model.DeliveryStep{model.Delivered}}
+	rivalComes := playscenes.Moment{Message: p.key, Delivery: p.delivery + 1, OneOf: []deliverylog.Step{deliverylog.Delivered}}
 	leaseEnds := fmt.Sprintf("; clock by=%v", s.longPause())
 	const workerGoesOn = "; w1 continue"
 	var then string
@@ -98,10 +98,10 @@ func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes
 	switch f.Then {
 	case rows.LeaseThenRival:
 		then = leaseEnds + p.rivals + workerGoesOn
-		shows = []playscenes.Moment{playscenes.Any(model.TimePasses), rivalComes, p.in(model.Continues)}
+		shows = []playscenes.Moment{playscenes.Any(deliverylog.TimePasses), rivalComes, p.in(deliverylog.Continues)}
 	case rows.RivalThenLease:
 		then = p.rivals + leaseEnds + workerGoesOn
-		shows = []playscenes.Moment{rivalComes, playscenes.Any(model.TimePasses), p.in(model.Continues)}
+		shows = []playscenes.Moment{rivalComes, playscenes.Any(deliverylog.TimePasses), p.in(deliverylog.Continues)}
 	case rows.RivalBeforeRetry:
 		then = " next=held" + p.rivals + workerGoesOn
 	case rows.RivalAfterRetries:
@@ -115,7 +115,7 @@ func (s *suite) sceneAt(p path, title, words string, f rows.Fault, at playscenes
 	scene.Situation = append(scene.Situation, shows...)
 	switch {
 	case f.Name == plan.Stall:
-		return scene.Unless("a stalled worker gives up before its lease ends", p.in(model.WorkerCrashed))
+		return scene.Unless("a stalled worker gives up before its lease ends", p.in(deliverylog.WorkerCrashed))
 	case f.Name == plan.Panic && s.survivesPanics():
 		scene.Demanded = p.isMain() && s.Config.RecoversPanics && !s.http.isMiddleware.Load()
 		return scene.Tagged(rows.FailedEffects)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 )
 
@@ -143,7 +143,7 @@ func (s *suite) takePath(ctx context.Context, p path, m mode) (path, error) {
 			}
 			return nil
 		case inRetry, inTakeover:
-			p.isAcknowledged = d.did(model.Acknowledged)
+			p.isAcknowledged = d.did(deliverylog.Acknowledged)
 			if !p.isAcknowledged {
 				return nil
 			}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -26,7 +26,7 @@ type program interface {
 	deliver(context.Context, *delivery, adapters.Message) error
 
 	// facts are logged for each message, so that the judge knows what kind of code has handled it.
-	facts() []model.DeliveryStep
+	facts() []deliverylog.Step
 	// worksSlowly reports whether the code is known to spend much of a clean delivery without a request.
 	worksSlowly() bool
 	// isCrashedWhenSilent reports whether the kit ends a delivery after a long silence. Such a crash must not be mistaken
@@ -82,9 +82,9 @@ func (s handlerProgram) deliver(ctx context.Context, d *delivery, m adapters.Mes
 	return err
 }
 
-func (handlerProgram) facts() []model.DeliveryStep { return nil }
-func (s handlerProgram) worksSlowly() bool         { return s.clean.workTime >= intime.SlowDelivery }
-func (handlerProgram) isCrashedWhenSilent() bool   { return false }
+func (handlerProgram) facts() []deliverylog.Step { return nil }
+func (s handlerProgram) worksSlowly() bool       { return s.clean.workTime >= intime.SlowDelivery }
+func (handlerProgram) isCrashedWhenSilent() bool { return false }
 
 type loopProgram struct{ *Loop }
 
@@ -101,7 +101,7 @@ func (loopProgram) deliver(ctx context.Context, d *delivery, _ adapters.Message)
 	return d.consume(ctx)
 }
 
-func (loopProgram) facts() []model.DeliveryStep { return []model.DeliveryStep{model.InLoop} }
+func (loopProgram) facts() []deliverylog.Step { return []deliverylog.Step{deliverylog.InLoop} }
 
 // worksSlowly is false, because the silence of a loop may be a wait for its broker.
 func (loopProgram) worksSlowly() bool { return false }

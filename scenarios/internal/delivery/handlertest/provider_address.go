@@ -3,7 +3,7 @@ package handlertest
 import (
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 )
 
@@ -60,7 +60,7 @@ func (c *consumer) logRefusal(r *observe.Request) {
 	}
 	for _, d := range x.begunDeliveries() {
 		if d.consumer == c {
-			x.log(d, d.parts[0], model.CallRefused, r.Line)
+			x.log(d, d.parts[0], deliverylog.CallRefused, r.Line)
 			return
 		}
 	}

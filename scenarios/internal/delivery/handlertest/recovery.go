@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -37,7 +38,7 @@ func (x *execution) checkThatRepeatsEnd(ctx context.Context, key int) error {
 
 func (x *execution) deliverWhileRepeated(ctx context.Context, step plan.Step) error {
 	repeats, err := x.repeatsEachTime(ctx, step, cleanDeliveries)
-	if !repeats || !x.happened(0, model.NetworkBroken, model.ServerCrashed) {
+	if !repeats || !x.happened(0, deliverylog.NetworkBroken, deliverylog.ServerCrashed) {
 		return err
 	}
 
@@ -48,7 +49,7 @@ func (x *execution) deliverWhileRepeated(ctx context.Context, step plan.Step) er
 			return err
 		}
 	}
-	x.lastDelivery().log(model.ReconnectOverdue, shortWait.String())
+	x.lastDelivery().log(deliverylog.ReconnectOverdue, shortWait.String())
 	_, err = x.repeatsEachTime(ctx, step, cleanDeliveries)
 	return err
 }
@@ -56,14 +57,14 @@ func (x *execution) deliverWhileRepeated(ctx context.Context, step plan.Step) er
 // repeatsEachTime ends at the first delivery without an effect.
 func (x *execution) repeatsEachTime(ctx context.Context, step plan.Step, deliveries int) (bool, error) {
 	for range deliveries {
-		d, err := x.deliver(ctx, []plan.Step{step}, model.AsCheck)
+		d, err := x.deliver(ctx, []plan.Step{step}, deliverylog.AsCheck)
 		if err != nil {
 			return false, err
 		}
 		if err := x.awaitRest(ctx); err != nil {
 			return false, err
 		}
-		if !d.did(model.EffectApplied, model.KeyedEffect, model.EffectWritten) {
+		if !d.did(deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten) {
 			return false, nil
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -56,7 +56,7 @@ func (s *suite) tryRestore(ctx context.Context) error {
 	for i := range changes {
 		err := s.execute(ctx, planOf("w1 deliver k1"), s.quickly(), func(ctx context.Context, x *execution) error {
 			found, err := s.First.Data.Read(ctx, x.messages)
-			if err != nil || !x.happened(1, model.Acknowledged) || x.holdsLocks() {
+			if err != nil || !x.happened(1, deliverylog.Acknowledged) || x.holdsLocks() {
 				return err
 			}
 			if err := errors.Join(s.restore(ctx, s.First), s.First.Data.Seed(ctx, x.messages)); err != nil {

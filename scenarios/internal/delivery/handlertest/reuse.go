@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 )
@@ -97,7 +97,7 @@ func (s *suite) deliverInNewWorkers(ctx context.Context, withPool bool) (trial r
 		slices.Sort(requests) // a handler may send some side by side
 		trial.Course = strings.Join(slices.Compact(requests), "\n")
 		trial.NeedsNoPool = requests == nil
-		trial.Failed = !x.begunDeliveries()[0].did(model.Acknowledged)
+		trial.Failed = !x.begunDeliveries()[0].did(deliverylog.Acknowledged)
 		return nil
 	})
 	trial.Failed = trial.Failed || err != nil

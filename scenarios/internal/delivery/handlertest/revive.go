@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -77,7 +77,7 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 		if d == nil || c.IsDead() {
 			break
 		}
-		if d.did(model.Acknowledged) && !c.InTransaction() {
+		if d.did(deliverylog.Acknowledged) && !c.InTransaction() {
 			c.isBroken.Store(false)
 			return c
 		}
@@ -89,11 +89,13 @@ func (s *suite) revive(ctx context.Context, old *consumer) *consumer {
 // metStaleConnection reports whether a revived process has failed without a cause in the plan. Such a process is not spared again.
 func (x *execution) metStaleConnection() (met bool) {
 	for _, d := range x.begunDeliveries() {
-		failedWithoutRequest := d.consumer.isRevived && len(d.Trace()) == 0 && d.did(model.HandlerError)
+		failedWithoutRequest := d.consumer.isRevived && len(d.Trace()) == 0 && d.did(deliverylog.HandlerError)
 		if !failedWithoutRequest {
 			continue
 		}
-		hitsWorker := func(e model.DeliveryEvent) bool { return e.Worker == d.step.Worker || e.What == model.ServerCrashed }
+		hitsWorker := func(e deliverylog.Event) bool {
+			return e.Worker == d.step.Worker || e.What == deliverylog.ServerCrashed
+		}
 		hasCause := slices.ContainsFunc(x.find(0, faultsOfConnections()...), hitsWorker) || d.step.Fault != plan.NoFault
 		if !hasCause {
 			d.consumer.mustExit.Store(true)
@@ -103,8 +105,8 @@ func (x *execution) metStaleConnection() (met bool) {
 	return met
 }
 
-func faultsOfConnections() []model.DeliveryStep {
-	return []model.DeliveryStep{
-		model.WorkerCrashed, model.LostRequest, model.LostReply, model.LostLastReply, model.NetworkBroken, model.ServerCrashed,
+func faultsOfConnections() []deliverylog.Step {
+	return []deliverylog.Step{
+		deliverylog.WorkerCrashed, deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.NetworkBroken, deliverylog.ServerCrashed,
 	}
 }

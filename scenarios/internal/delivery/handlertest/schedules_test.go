@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/effectonce/effectonce/ci/testlevel"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
@@ -66,7 +66,7 @@ func TestScheduleReplaysTheSame(t *testing.T) {
 		runs := map[string]int{}
 		for range 100 {
 			l, err := p.Steps(t.Context(), both+"; w1 step; w2 step; w1 step; w1 step fault=crash; w2 step; w2 step")
-			if check(t, err); !l.Has(model.WaitsForLock) {
+			if check(t, err); !l.Has(deliverylog.WaitsForLock) {
 				t.Fatalf("no lock wait:\n%s", l.Print())
 			}
 			var text strings.Builder

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -26,7 +26,7 @@ func (x *execution) crashServer(ctx context.Context) error {
 		return s.Errorf("crash the server: %w", err)
 	}
 	if happened {
-		x.logForAllAt(began, model.ServerCrashed, "")
+		x.logForAllAt(began, deliverylog.ServerCrashed, "")
 	} else {
 		x.hasSkippedStep = true
 		s.coverage.sharedServer.Store(true)
@@ -35,7 +35,7 @@ func (x *execution) crashServer(ctx context.Context) error {
 		s.coverage.crashed.Store(true)
 	}
 	for _, c := range x.usedConsumers {
-		c.jobs.NoteFault(instance.Event{At: time.Now(), What: model.NetworkBroken, Detail: "the server has restarted"})
+		c.jobs.NoteFault(instance.Event{At: time.Now(), What: deliverylog.NetworkBroken, Detail: "the server has restarted"})
 		c.isBroken.Store(true)
 		if x.KeepsData {
 			c.Proxy.Disconnect()

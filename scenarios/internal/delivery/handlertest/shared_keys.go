@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -14,7 +14,7 @@ import (
 
 // replays returns the effects of a message whose key the provider knew. It takes 0 for all messages.
 func (x *execution) replays(message int) (names []string) {
-	for _, e := range x.find(message, model.EffectReplayed) {
+	for _, e := range x.find(message, deliverylog.EffectReplayed) {
 		names = playscenes.AppendNew(names, e.Detail)
 	}
 	return names
@@ -23,8 +23,8 @@ func (x *execution) replays(message int) (names []string) {
 // effectAfterReplay returns the next effect of a message after the provider has ignored one; empty: there is none.
 func (x *execution) effectAfterReplay(message int, ignored string) string {
 	isAfter := false
-	for _, e := range x.find(message, model.EffectExpected, model.EffectApplied, model.KeyedEffect) {
-		if e.What == model.EffectExpected {
+	for _, e := range x.find(message, deliverylog.EffectExpected, deliverylog.EffectApplied, deliverylog.KeyedEffect) {
+		if e.What == deliverylog.EffectExpected {
 			if e.Detail == ignored {
 				isAfter = true
 			}

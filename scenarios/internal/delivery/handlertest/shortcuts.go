@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
@@ -72,9 +72,9 @@ func (s *suite) longestPause() time.Duration {
 }
 
 // shortcutsTaken returns the shortcuts of this run, apart from those that [rig.Run.Judge] knows.
-func (x *execution) shortcutsTaken(l *model.DeliveryLog) playscenes.Shortcuts {
+func (x *execution) shortcutsTaken(l *deliverylog.Log) playscenes.Shortcuts {
 	taken := x.shortcuts & (playscenes.SparedProcess | playscenes.ParallelNamespaces | playscenes.Parallel)
-	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.jobs.HasKeptWorker() || l.Has(model.RenewsClaims)
+	hasUsedState := x.may(playscenes.ReusedBackends|playscenes.SparedProcess) || x.jobs.HasKeptWorker() || l.Has(deliverylog.RenewsClaims)
 	taken |= playscenes.ReusedWorkers.If(hasUsedState && !x.needsNewWorkers())
 	taken |= playscenes.SparedProcess.If(x.tookStandby)
 	taken |= playscenes.KeptJobWorkers.If(x.jobs.HasKeptWorker())

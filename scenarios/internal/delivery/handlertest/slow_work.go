@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -134,7 +134,7 @@ func (s *suite) slowWork() (scenes []playscenes.Scene) {
 
 func slowScene(title, meanwhile string, length time.Duration) playscenes.Scene {
 	steps := fmt.Sprintf("%s; %sclock by=%v time=real; w1 continue", stalls, meanwhile, length)
-	return newScene(fmt.Sprint(title, length), steps).Showing(stands(1), playscenes.Any(model.TimePasses), goesOn(1))
+	return newScene(fmt.Sprint(title, length), steps).Showing(stands(1), playscenes.Any(deliverylog.TimePasses), goesOn(1))
 }
 
 // deadlineWait is how long a lost request may wait for its own deadline. Each wait costs real time, so only the first delivery of a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -85,7 +85,7 @@ func (x *execution) placesOf(deliveries []*delivery) (places []string) {
 		if stop := d.Stop(); stop != nil && stop.Request != nil {
 			places = append(places, x.withoutIDs(stop.Request.Text))
 		} else if stop != nil && stop.Follows != nil {
-			places = append(places, model.AfterReply+x.withoutIDs(stop.Follows.Request.Text))
+			places = append(places, deliverylog.AfterReply+x.withoutIDs(stop.Follows.Request.Text))
 		} else if stop != nil {
 			places = append(places, strings.TrimSpace(fmt.Sprint(stop.Point, " ", stop.Name)))
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -53,7 +53,7 @@ func (s *suite) courseAfter(ctx context.Context, by time.Duration) (course strin
 		}
 		err := errors.Join(x.letTimePass(ctx, by), x.settle(ctx))
 		for _, d := range x.begunDeliveries() {
-			course += fmt.Sprintln(len(d.Trace()), d.did(model.Acknowledged))
+			course += fmt.Sprintln(len(d.Trace()), d.did(deliverylog.Acknowledged))
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -53,7 +54,7 @@ func (x *execution) askAboutRepeatedRows(ctx context.Context) error {
 	if hasTwoIDs || x.hasStuckDelivery || x.suite.clean.rows == nil {
 		return nil
 	}
-	if x.happened(0, model.ResultBeyond, model.ResultShort, model.WindowOver, model.MessageAside) {
+	if x.happened(0, deliverylog.ResultBeyond, deliverylog.ResultShort, deliverylog.WindowOver, deliverylog.MessageAside) {
 		return nil
 	}
 	tables := x.suite.clean.rows
@@ -66,6 +67,6 @@ func (x *execution) askAboutRepeatedRows(ctx context.Context) error {
 // isOnlyRace reports whether each delivery has succeeded, without a fault or a pause.
 func (x *execution) isOnlyRace() bool {
 	hasFault := func(step plan.Step) bool { return step.Fault != plan.NoFault && step.Fault != plan.Stall }
-	failed := x.happened(0, model.HandlerError, model.EffectFails, model.WorkerCrashed, model.ServerCrashed, model.TimePasses)
+	failed := x.happened(0, deliverylog.HandlerError, deliverylog.EffectFails, deliverylog.WorkerCrashed, deliverylog.ServerCrashed, deliverylog.TimePasses)
 	return !failed && !slices.ContainsFunc(x.Plan.Steps, hasFault)
 }

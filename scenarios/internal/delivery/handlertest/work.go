@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
@@ -15,7 +15,7 @@ type work interface {
 	// The next methods know when the work of a message has ended.
 
 	// awaitResult waits for the work of the acknowledged messages, and compares the data with that of clean deliveries.
-	awaitResult(context.Context, *execution) (events []model.DeliveryEvent, right bool, err error)
+	awaitResult(context.Context, *execution) (events []deliverylog.Event, right bool, err error)
 	// endedBy returns the time of the plan by which the work of a message with this acknowledgement has ended.
 	endedBy(x *execution, acknowledged time.Duration) time.Duration
 	// mayOutliveDelivery reports whether an effect belongs to work that goes on after its delivery.

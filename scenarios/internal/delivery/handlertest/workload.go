@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -54,7 +54,7 @@ type referee interface {
 	// messages; see [rig.Clean].
 	cleanResult(ctx context.Context, x *execution, n int, order []int, pause time.Duration) (observe.Result, error)
 	// result compares the data with that of clean deliveries.
-	result(context.Context, *execution) (events []model.DeliveryEvent, right bool, err error)
+	result(context.Context, *execution) (events []deliverylog.Event, right bool, err error)
 	// orderOfCheck is the order in which n finished messages come once more.
 	orderOfCheck(n int) []int
 	// usualRequests are those of a clean delivery of the message.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -67,9 +67,9 @@ func (c WrappedCall) Returned(result []byte) {
 	}
 	result = bytes.TrimSpace(result)
 	if len(result) > 0 && string(result) != "null" {
-		d.log(model.WrapperReturned, d.describeResult(result))
+		d.log(deliverylog.WrapperReturned, d.describeResult(result))
 	} else if d.execution.suite.clean.replaysResults {
-		d.log(model.WrapperReturned, "empty, although a plain duplicate gets one")
+		d.log(deliverylog.WrapperReturned, "empty, although a plain duplicate gets one")
 	}
 }
 
@@ -86,7 +86,7 @@ func (d *delivery) describeResult(text []byte) string {
 	case result.Order != d.parts[0].sent.Event:
 		return "that of another message"
 	}
-	return fmt.Sprint(model.ResultOfDelivery, result.Delivery)
+	return fmt.Sprint(deliverylog.ResultOfDelivery, result.Delivery)
 }
 
 // learnResults finds out whether a wrapper gives a duplicate the result of the work.
@@ -95,7 +95,7 @@ func (s *suite) learnResults(ctx context.Context) error {
 		return nil
 	}
 	return s.execute(ctx, planOf("w1 deliver k1; w2 deliver k1"), s.quickly(), func(_ context.Context, x *execution) error {
-		s.clean.replaysResults = x.lastDelivery().did(model.WrapperReturned)
+		s.clean.replaysResults = x.lastDelivery().did(deliverylog.WrapperReturned)
 		return nil
 	})
 }
@@ -107,7 +107,7 @@ func (s messageWorkload) emptyResult() []playscenes.Scene {
 		return nil
 	}
 	scene := newScene("the work returned an empty result, and the message came again", "w1 deliver k1 result=empty; w2 deliver k1").
-		Showing(playscenes.In(1, model.Acknowledged), begins(2)).
+		Showing(playscenes.In(1, deliverylog.Acknowledged), begins(2)).
 		Unless("the wrapper does not store such a result", begins(1))
 	return []playscenes.Scene{scene}
 }
@@ -126,7 +126,7 @@ func (x *execution) hasRefusedEmptyResult() bool {
 	usual := slices.DeleteFunc(slices.Clone(x.suite.clean.requests), func(r request) bool { return r.isOccasional })
 	mayNeedJSON := !x.suite.http.isMiddleware.Load() // a response without a body is an ordinary one
 	hasSkippedSave := mayNeedJSON && len(d.Trace()) < len(usual)
-	return !d.did(model.Acknowledged) || slices.ContainsFunc(d.Trace(), hasFailed) || hasSkippedSave
+	return !d.did(deliverylog.Acknowledged) || slices.ContainsFunc(d.Trace(), hasFailed) || hasSkippedSave
 }
 
 func (s *suite) describeWrapper() {

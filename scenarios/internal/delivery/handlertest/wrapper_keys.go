@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -55,7 +56,7 @@ func (s messageWorkload) similarKeys() (scenes []playscenes.Scene) {
 			}
 		}
 		scene := newScene(group.title, strings.Join(steps, "; ")).Tagged(rows.SimilarKeys).
-			Showing(playscenes.Any(model.Acknowledged)).Unless("the wrapper refuses such keys", playscenes.Any(model.GivenUp))
+			Showing(playscenes.Any(deliverylog.Acknowledged)).Unless("the wrapper refuses such keys", playscenes.Any(deliverylog.GivenUp))
 		for k, ending := range group.endings {
 			scene.Plan.Keys[k].Consumer = group.name
 			scene.Plan.Keys[k].ID = observe.IDPlaceholder + ending
@@ -92,7 +93,7 @@ func (s messageWorkload) nestedKeys() (scenes []playscenes.Scene) {
 			{"after", "w1 deliver k1; w2 deliver k2; w1 deliver k1"},
 		} {
 			title := fmt.Sprintf("the key %s, which names a record of <id>, came %s that message", key, order.when)
-			scene := newScene(title, order.steps).Tagged(rows.SimilarKeys).Showing(playscenes.Any(model.Acknowledged))
+			scene := newScene(title, order.steps).Tagged(rows.SimilarKeys).Showing(playscenes.Any(deliverylog.Acknowledged))
 			scene.Plan.Keys[0] = model.Key{Consumer: "record", ID: observe.IDPlaceholder}
 			scene.Plan.Keys[1] = model.Key{Consumer: "record", ID: strings.ReplaceAll(key, "<id>", observe.IDPlaceholder)}
 			scenes = append(scenes, scene)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -234,7 +234,7 @@ func (t *Tracker) Resume(ctx context.Context, fault plan.Fault) (err error) {
 			err = cmp.Or(err, t.Rest(ctx))
 		}
 		if lease := t.profile.lease; lease > 0 && lease <= shortLease { // it may have ended in real time
-			t.execution.LogForAll(model.TimePasses, "")
+			t.execution.LogForAll(deliverylog.TimePasses, "")
 		}
 		for w.isStalled() {
 			w.call.Step(rig.FaultAt(w.call.Stop(), fault))

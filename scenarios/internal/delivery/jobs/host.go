@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -46,7 +46,7 @@ type Execution interface {
 	// NamesWatchedKey reports whether a request has a key of Redis that the watches read.
 	NamesWatchedKey(*instance.Stop) bool
 	// LogForAll logs an event of the whole plan.
-	LogForAll(what model.DeliveryStep, detail string)
+	LogForAll(what deliverylog.Step, detail string)
 	// LogCrash logs a crash for each delivery that runs in an instance.
 	LogCrash(i *instance.Instance, place string)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
@@ -40,9 +41,9 @@ func (t *Tracker) delayAfterCrash() time.Duration {
 	var crashedAt, workedAt time.Duration
 	for _, e := range t.run.Recorded("", 0).Events {
 		switch e.What {
-		case model.WorkerCrashed:
+		case deliverylog.WorkerCrashed:
 			crashedAt = e.At
-		case model.Statement:
+		case deliverylog.Statement:
 			workedAt = e.At
 		}
 	}

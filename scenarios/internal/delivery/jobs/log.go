@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -17,14 +17,14 @@ import (
 const firstJobNumber = 1001
 
 // IsOfJob reports whether an event has happened in a job.
-func IsOfJob(e model.DeliveryEvent) bool { return e.Delivery >= firstJobNumber }
+func IsOfJob(e deliverylog.Event) bool { return e.Delivery >= firstJobNumber }
 
 // logEvent logs what package instance has seen of the worker, apart from its polls.
 func (w *Worker) logEvent(e instance.Event) {
 	t, r := w.tracker, e.Stop.Request
 	hasDelivery := t.hasDelivery()
 	isBesideDelivery := len(t.runningDeliveries()) > 0
-	if e.What == model.WorkerCrashed {
+	if e.What == deliverylog.WorkerCrashed {
 		w.process.NoteFault(e)
 		t.execution.LogCrash(e.Stop.Call.Instance, e.Detail)
 		return
@@ -39,20 +39,20 @@ func (w *Worker) logEvent(e instance.Event) {
 		e.At = time.Now()
 	}
 	switch {
-	case e.What == model.Statement && !w.noteReply(e.Stop, hasDelivery, isBesideDelivery):
+	case e.What == deliverylog.Statement && !w.noteReply(e.Stop, hasDelivery, isBesideDelivery):
 		t.run.Mu.Lock()
 		defer t.run.Mu.Unlock()
 		t.run.SkipStatement(e.Stop)
 	case !hasDelivery: // a log begins with a delivery
-	case e.What == model.Retried: // the next poll is no retry
-	case e.What == model.Statement || e.What == model.WaitsForLock:
+	case e.What == deliverylog.Retried: // the next poll is no retry
+	case e.What == deliverylog.Statement || e.What == deliverylog.WaitsForLock:
 		w.log(w.latestMessage, e)
 	case e.Stop.Fault == plan.NoFault && len(w.jobs) == 0: // a poll has met the fault of a delivery
 	case w.hasAbandoned(e): // the end of its context excuses no repeat
 	default:
 		w.logForEachJob(e)
-		if e.What == model.ServerError && e.Stop == w.failedWork {
-			w.logForEachJob(instance.Event{At: e.At, What: model.WorkRefused})
+		if e.What == deliverylog.ServerError && e.Stop == w.failedWork {
+			w.logForEachJob(instance.Event{At: e.At, What: deliverylog.WorkRefused})
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (w *Worker) logEvent(e instance.Event) {
 // hasAbandoned reports whether an event only shows that a client has given its request up at the shutdown.
 func (w *Worker) hasAbandoned(e instance.Event) bool {
 	i := w.process.instance
-	isLost := e.What == model.LostRequest || e.What == model.LostReply
+	isLost := e.What == deliverylog.LostRequest || e.What == deliverylog.LostReply
 	hasEndedContext := i.IsShuttingDown() && !i.HasProcesses()
 	return isLost && e.Stop.Reply.Broken == "" && hasEndedContext
 }
@@ -73,12 +73,12 @@ func (w *Worker) jobNumber(message int, at time.Time) int {
 	}
 	w.jobs[message] = firstJobNumber + w.tracker.loggedJobs
 	w.tracker.loggedJobs++
-	w.log(message, instance.Event{At: at, What: model.JobBegins})
+	w.log(message, instance.Event{At: at, What: deliverylog.JobBegins})
 	if w.outage != "" {
-		w.log(message, instance.Event{At: at, What: model.NetworkBroken, Detail: w.outage})
+		w.log(message, instance.Event{At: at, What: deliverylog.NetworkBroken, Detail: w.outage})
 	}
 	if w.process.instance.IsShuttingDown() {
-		w.log(message, instance.Event{At: at, What: model.ContextEnded})
+		w.log(message, instance.Event{At: at, What: deliverylog.ContextEnded})
 	}
 	return w.jobs[message]
 }
@@ -92,7 +92,7 @@ func (w *Worker) log(message int, e instance.Event) {
 	if w.jobs[message] == 0 {
 		w.loggedAt = e.At
 	}
-	job := model.DeliveryEvent{Message: message, Delivery: w.jobNumber(message, e.At), Worker: w.number}
+	job := deliverylog.Event{Message: message, Delivery: w.jobNumber(message, e.At), Worker: w.number}
 	e.Detail = w.tracker.messages.Anonymous(e.Detail)
 
 	run.Mu.Lock()
@@ -127,7 +127,7 @@ func (p *Process) NoteFault(e instance.Event) {
 	if hasDelivery && (len(w.jobs) > 0 || isAimedAtJob) {
 		w.logForEachJob(e)
 	}
-	if e.What == model.NetworkBroken {
+	if e.What == deliverylog.NetworkBroken {
 		w.outage = e.Detail
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -106,7 +106,7 @@ func (p *Profile) sweep(way path) playscenes.Sweep {
 			var shows []playscenes.Moment
 			if f.Name == plan.Stall {
 				steps += p.thenLeaseEnds()
-				shows = []playscenes.Moment{playscenes.Any(model.TimePasses), playscenes.Any(model.Continues)}
+				shows = []playscenes.Moment{playscenes.Any(deliverylog.TimePasses), playscenes.Any(deliverylog.Continues)}
 			}
 			scene := playscenes.ForHandler(title, steps).Showing(playscenes.Any(instance.Traces(f.Name)...)).Needing(at.Need)
 			scene.Situation = append(scene.Situation, shows...)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -79,7 +79,7 @@ func (p *Profile) isInEachJob(s stop) bool {
 
 // meetings hold a job at each stop after its claim, while something else happens.
 func (p *Profile) meetings() (scenes []playscenes.Scene) {
-	goesOn := playscenes.Any(model.Continues)
+	goesOn := playscenes.Any(deliverylog.Continues)
 	for i := 1; i < p.stopsPerJob; i++ {
 		add := func(title, then string, shows ...playscenes.Moment) {
 			scenes = append(scenes, p.sceneAtStop(i, plan.Stall, fmt.Sprintf(title, nameOfStop(p.stops, i)), then, shows...))
@@ -90,7 +90,7 @@ func (p *Profile) meetings() (scenes []playscenes.Scene) {
 		}
 		if p.stops[i].isEffect && p.lease > 0 {
 			effectFails := playscenes.Any(instance.Traces(plan.EffectRequestLost)...)
-			add("a job failed after its lease was over, at %s", p.thenLeaseEnds()+" fault=effect-request-lost", playscenes.Any(model.TimePasses), effectFails)
+			add("a job failed after its lease was over, at %s", p.thenLeaseEnds()+" fault=effect-request-lost", playscenes.Any(deliverylog.TimePasses), effectFails)
 		}
 	}
 	return scenes
@@ -120,9 +120,9 @@ func (p *Profile) stalledTakeovers() (scenes []playscenes.Scene) {
 		}
 		title := "the takeover of a crashed job stood still at " + nameOfStop(p.takeover, i)
 		scenes = append(scenes, playscenes.ForHandler(title, p.takeoverSteps(stalls)).Showing(
-			playscenes.Any(model.TimePasses),
+			playscenes.Any(deliverylog.TimePasses),
 			playscenes.Any(instance.Traces(plan.Stall)...),
-			playscenes.Any(model.Continues),
+			playscenes.Any(deliverylog.Continues),
 		))
 	}
 	return scenes
@@ -139,7 +139,7 @@ func (p *Profile) earlyRetries() (scenes []playscenes.Scene) {
 			continue
 		}
 		title := "a job lost the reply to " + nameOfStop(p.stops, i) + ", and time passed in small steps"
-		scenes = append(scenes, p.sceneAtStop(i, plan.ReplyLost, title, smallSteps, playscenes.Any(model.TimePasses)).Tagged(rows.LostReplies))
+		scenes = append(scenes, p.sceneAtStop(i, plan.ReplyLost, title, smallSteps, playscenes.Any(deliverylog.TimePasses)).Tagged(rows.LostReplies))
 	}
 	return scenes
 }
@@ -175,7 +175,7 @@ func (p *Profile) withBacklog(title, meanwhile string) playscenes.Scene {
 	const workers = 1
 	steps := p.test.Story(faultAt(plan.Stall, 1)) + meanwhile + "; w1 continue"
 	scene := playscenes.Named(plan.Handler, workers, title, steps)
-	return scene.Showing(playscenes.Of(2, model.Acknowledged), playscenes.Any(model.Continues))
+	return scene.Showing(playscenes.Of(2, deliverylog.Acknowledged), playscenes.Any(deliverylog.Continues))
 }
 
 // Describe notes what the scenes of jobs leave out. worksAtOnce says that a clean delivery leaves nothing to a job.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
@@ -83,7 +83,7 @@ func (p *Profile) AwaitSlowSweeper(overdue *playscenes.Outcome, hasBegun bool, r
 		return patient, nil
 	}
 	p.areUnaged.Store(true)
-	return patient.AddFact(model.LeaseUnknown, whyLeaseMayLast), nil
+	return patient.AddFact(deliverylog.LeaseUnknown, whyLeaseMayLast), nil
 }
 
 // AnnounceWait tells the user why nothing seems to happen.
@@ -91,7 +91,7 @@ func (p *Profile) AnnounceWait(overdue *playscenes.Outcome) {
 	r := p.rig
 	seen := overdue.Report.Reasons[0]
 	p.sayWaiting(fmt.Sprintf("%s, unless a sweeper does the job. %s", seen.Wrong, seen.Sentence))
-	mayBeDeadLetter := !observe.Has(r.Harness, adapters.FindsDeadLetter) && !overdue.Log.Has(model.WorkerCrashed)
+	mayBeDeadLetter := !observe.Has(r.Harness, adapters.FindsDeadLetter) && !overdue.Log.Has(deliverylog.WorkerCrashed)
 	if r.Config.Progress != nil && mayBeDeadLetter {
 		r.Config.Progress(r.Name + `: if a job may end in a state such as "failed", name that state with DeadLetters, ` +
 			"and the kit does not wait for it")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -68,7 +68,7 @@ func (p *Profile) scenesOfAcks() []playscenes.Scene {
 		title = fmt.Sprintf("%d duplicates were added to the stream", duplicates)
 	}
 	steps := p.test.Story("") + strings.Repeat("; w1 deliver k1", duplicates) + "; w1 deliver k2"
-	return []playscenes.Scene{playscenes.ForHandler(title, steps).Showing(playscenes.Of(1, model.Acknowledged).Times(2)...)}
+	return []playscenes.Scene{playscenes.ForHandler(title, steps).Showing(playscenes.Of(1, deliverylog.Acknowledged).Times(2)...)}
 }
 
 // owedAcks names a group that keeps entries which it should have acknowledged. It is empty if there is none.
@@ -171,8 +171,8 @@ func (t *Tracker) AwaitAcks(ctx context.Context) (hasWaited bool, err error) {
 	w.endLeases(ctx)
 	limit := w.waitInRealTime(ctx)
 	if w.isLate() {
-		t.execution.LogForAll(model.JobOverdue, t.tellWait(limit))
-		t.execution.LogForAll(model.Unacknowledged, owed+" after "+t.tellWait(limit))
+		t.execution.LogForAll(deliverylog.JobOverdue, t.tellWait(limit))
+		t.execution.LogForAll(deliverylog.Unacknowledged, owed+" after "+t.tellWait(limit))
 	}
 	return true, w.err
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -108,7 +108,7 @@ func (t *Tracker) stopsSoFar() int {
 func (t *Tracker) hasBrokenJob() bool {
 	t.run.Mu.Lock()
 	defer t.run.Mu.Unlock()
-	return slices.ContainsFunc(t.run.Events, func(e model.DeliveryEvent) bool { return IsOfJob(e) && e.What.IsFault() })
+	return slices.ContainsFunc(t.run.Events, func(e deliverylog.Event) bool { return IsOfJob(e) && e.What.IsFault() })
 }
 
 func (t *Tracker) allWorkers() []*Worker {

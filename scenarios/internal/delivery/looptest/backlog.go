@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -15,7 +15,7 @@ func (s *suite) LastScenes() (scenes []playscenes.Scene) {
 	if !s.Loop.Acks {
 		steps := twoPartitions + andSecond + "instance-joins" + before + andSecond + "crash-once-passed" + before
 		scenes = append(scenes, sceneOf("a consumer learned of a rebalance while it handled a message", 1, steps).
-			Showing(stands(), playscenes.Any(model.Rebalance)))
+			Showing(stands(), playscenes.Any(deliverylog.Rebalance)))
 	}
 	switch {
 	case s.Config.DeferredWork > 0: // that time is for the job of one message
@@ -29,7 +29,7 @@ func (s *suite) LastScenes() (scenes []playscenes.Scene) {
 func backlog(messages int) playscenes.Scene {
 	title := fmt.Sprintf("%d messages waited, and the consumer crashed once the first one was acknowledged", messages)
 	return sceneOf(title, 1, playscenes.Backlog(plan.PublishStep, messages)+"; delivery-fault k1 fault=crash point=after-commit").
-		Showing(playscenes.Any(model.UnseenCommit), crashes())
+		Showing(playscenes.Any(deliverylog.UnseenCommit), crashes())
 }
 
 // silentWork is how long a loop may work on a backlog before its first request shows that.
@@ -61,5 +61,5 @@ func (s *suite) asksTooMuch(o *playscenes.Outcome) bool {
 		return false
 	}
 	hasTimedOut := o.Violated() && !o.IsProof()
-	return o.Log.Has(model.EndsDropped) || (s.buffersMessages && hasTimedOut)
+	return o.Log.Has(deliverylog.EndsDropped) || (s.buffersMessages && hasTimedOut)
 }

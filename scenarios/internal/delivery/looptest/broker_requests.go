@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -89,11 +89,11 @@ func (x *execution) atBrokerRequest(c *consumer, name string, hasReply bool) (re
 // A request after the effect may be the mark that the message is done, as in a key-value bucket. So its failure excuses a
 // duplicate, as a failure of the database does. A failed ack excuses nothing.
 func (x *execution) logBrokenRequest(c *consumer, m *message, f plan.Fault, name string) {
-	did, ofServer := "refuses the ", model.ServerError
+	did, ofServer := "refuses the ", deliverylog.ServerError
 	if f == plan.BrokerReplyLost {
-		did, ofServer = "loses its reply to the ", model.LostReply
+		did, ofServer = "loses its reply to the ", deliverylog.LostReply
 	}
-	x.Add(model.DeliveryEvent{Message: m.number, Worker: c.Env.Worker, What: model.BrokerDisturbed, Detail: did + name})
+	x.Add(deliverylog.Event{Message: m.number, Worker: c.Env.Worker, What: deliverylog.BrokerDisturbed, Detail: did + name})
 	isAck := slices.Contains([]string{"ACK", "COMMIT"}, statement.Verb(name))
 	hasApplied := slices.ContainsFunc(x.messages, func(m *message) bool {
 		d := c.latest[m]
@@ -203,5 +203,5 @@ func (s *suite) LateScenes() (scenes []playscenes.Scene) {
 
 func (b brokerStop) scene(f plan.Fault, title string) playscenes.Scene {
 	steps := fmt.Sprintf("%s fault=%s sent=%s round=%d", b.steps, f, b.sent, b.failures)
-	return sceneOf(title, 1, steps).Showing(playscenes.Any(model.BrokerDisturbed)).Needing(playscenes.Wanted)
+	return sceneOf(title, 1, steps).Showing(playscenes.Any(deliverylog.BrokerDisturbed)).Needing(playscenes.Wanted)
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // A loop may keep its claims in its broker, as in a key-value bucket of NATS. The log then needs those requests, as it needs
@@ -22,7 +22,7 @@ func (x *execution) logBucketRequest(c *consumer, name, reply string, content []
 	x.lockPublished()
 	defer x.Mu.Unlock()
 	c.usesBucket = true
-	e := model.DeliveryEvent{Worker: c.Env.Worker, What: model.Statement, Detail: name + " → " + reply, IsUnowned: true}
+	e := deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.Statement, Detail: name + " → " + reply, IsUnowned: true}
 	isInRequest := func(id []byte) bool { return bytes.Contains(content, id) }
 	for _, m := range x.published() {
 		if slices.ContainsFunc(m.onWire, isInRequest) {
@@ -41,6 +41,6 @@ func (x *execution) noteCutBucket(c *consumer, hit *message) {
 		return m != hit && d != nil && !d.ended
 	})
 	if c.usesBucket && hasOthersAtWork {
-		x.Add(model.DeliveryEvent{Message: hit.number, Worker: c.Env.Worker, What: model.NetworkBroken})
+		x.Add(deliverylog.Event{Message: hit.number, Worker: c.Env.Worker, What: deliverylog.NetworkBroken})
 	}
 }

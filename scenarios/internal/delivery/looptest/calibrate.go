@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -120,7 +120,7 @@ func (s *suite) measureLease(ctx context.Context) error {
 // tell which request is the effect, it tries a crash before each one.
 func (s *suite) findClaim(ctx context.Context) (rig.ClaimProbe, error) {
 	at := func(place string) rig.ClaimProbe {
-		return func(after time.Duration) (bool, *model.DeliveryLog, error) { return s.claimEnds(ctx, place, after) }
+		return func(after time.Duration) (bool, *deliverylog.Log, error) { return s.claimEnds(ctx, place, after) }
 	}
 	for request := 2; request <= s.requests; request++ {
 		if s.stopsAtEffects.Load() || s.namesTables.Load() {
@@ -136,7 +136,7 @@ func (s *suite) findClaim(ctx context.Context) (rig.ClaimProbe, error) {
 }
 
 // claimEnds crashes a consumer at a place, ages the data, and reports whether a new consumer then handles the message.
-func (s *suite) claimEnds(ctx context.Context, place string, after time.Duration) (ends bool, l *model.DeliveryLog, err error) {
+func (s *suite) claimEnds(ctx context.Context, place string, after time.Duration) (ends bool, l *deliverylog.Log, err error) {
 	p := sceneOf("", 1, "publish k1; delivery-fault k1 fault=crash"+place).Plan
 	x := s.newExecution(p, mode{lane: s.First, firstOffset: s.takeOffsets(p)})
 	if s.watchesTotal() {
@@ -209,7 +209,7 @@ func (s *suite) measureWindow(ctx context.Context) error {
 	}
 	probeOfSecondMessage := func(gap time.Duration) rig.WindowProbe {
 		return probeOf(func(after time.Duration) playscenes.Scene {
-			second := playscenes.Of(2, model.Published)
+			second := playscenes.Of(2, deliverylog.Published)
 			steps := fmt.Sprintf("publish k1; clock by=%v; publish k2; clock by=%v; publish k2", gap, after)
 			return sceneOf("", 1, steps).Showing(second, second.Later(after))
 		})

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -37,7 +37,7 @@ func (x *execution) isRefused() bool {
 	}
 	return slices.ContainsFunc(x.messages, func(m *message) bool {
 		wasRedelivered := len(m.workers) > x.suite.deliveriesPerAttempt
-		pollsDatabase := x.eventCounts[eventKind{m.number, model.Statement}] > x.suite.requests
+		pollsDatabase := x.eventCounts[eventKind{m.number, deliverylog.Statement}] > x.suite.requests
 		if x.mayBeClaimed(m) && (wasRedelivered || pollsDatabase) {
 			return true
 		}
@@ -95,10 +95,10 @@ func (x *execution) passTime(ctx context.Context, d time.Duration) error {
 	}
 	x.Mu.Lock()
 	for _, m := range x.published() {
-		if m.result.What == model.ResultShort && !m.isHalf {
+		if m.result.What == deliverylog.ResultShort && !m.isHalf {
 			m.idle += d
 		}
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.TimePasses, Detail: observe.Short(d)})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.TimePasses, Detail: observe.Short(d)})
 	}
 	x.Mu.Unlock()
 	return errors.Join(x.Lane.Data.CleanUp(ctx), x.readEffects(ctx))
@@ -108,7 +108,7 @@ func (x *execution) passTime(ctx context.Context, d time.Duration) error {
 func (x *execution) timelineOf(m *message, aged time.Duration) observe.Timeline {
 	now := x.At(time.Now())
 	// timeOfFirst adds a delay to the message's first event of these kinds. The result is never later than now.
-	timeOfFirst := func(delay time.Duration, steps ...model.DeliveryStep) time.Duration {
+	timeOfFirst := func(delay time.Duration, steps ...deliverylog.Step) time.Duration {
 		for _, e := range x.Events {
 			if e.Message == m.number && slices.Contains(steps, e.What) {
 				return min(e.At+delay, now)
@@ -116,8 +116,8 @@ func (x *execution) timelineOf(m *message, aged time.Duration) observe.Timeline 
 		}
 		return now
 	}
-	begun := timeOfFirst(0, model.Published)
-	done := timeOfFirst(x.suite.Config.DeferredWork, model.OffsetCommitted, model.UnseenCommit)
+	begun := timeOfFirst(0, deliverylog.Published)
+	done := timeOfFirst(x.suite.Config.DeferredWork, deliverylog.OffsetCommitted, deliverylog.UnseenCommit)
 	return observe.Timeline{
 		Begun: []time.Duration{begun - m.madeAt},
 		Done:  []time.Duration{done - m.madeAt},

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -52,7 +52,7 @@ func (x *execution) answer(c *consumer, commit adapters.Commit) adapters.CommitA
 			}
 			x.fire(f)
 			if f.answer == adapters.RefuseCommit {
-				x.Add(c.eventOf(commit, m, model.RefusedCommit))
+				x.Add(c.eventOf(commit, m, deliverylog.RefusedCommit))
 			} else {
 				c.lostCommitReplies[commit.Partition] = f
 			}
@@ -79,17 +79,17 @@ func (x *execution) passedBy(commit adapters.Commit) (passed []*message) {
 func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *message) {
 	x.lockPublished()
 	defer x.Mu.Unlock()
-	what := model.OffsetCommitted
+	what := deliverylog.OffsetCommitted
 	if f := c.lostCommitReplies[commit.Partition]; f != nil {
 		delete(c.lostCommitReplies, commit.Partition)
-		what = model.UnseenCommit
+		what = deliverylog.UnseenCommit
 		if f.Fault == plan.Crash {
 			crashAt = x.messages[f.Key-1]
 		}
 	}
 	passed := x.passedBy(commit)
 	if !x.suite.Loop.Acks && commit.Next < x.committed[commit.Partition].Next {
-		x.Add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.CommittedBack, Partition: commit.Partition, Offset: commit.Next})
+		x.Add(deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.CommittedBack, Partition: commit.Partition, Offset: commit.Next})
 	}
 	x.committed[commit.Partition].Add(commit)
 	for _, m := range passed {
@@ -101,13 +101,13 @@ func (x *execution) commit(c *consumer, commit adapters.Commit) (crashAt *messag
 			d.ended = true
 		}
 	}
-	if what == model.UnseenCommit && crashAt == nil && len(passed) > 0 {
+	if what == deliverylog.UnseenCommit && crashAt == nil && len(passed) > 0 {
 		x.noteCutBucket(c, passed[0])
 	}
 	x.suite.commits.Store(true)
 	return crashAt
 }
 
-func (c *consumer) eventOf(commit adapters.Commit, m *message, what model.DeliveryStep) model.DeliveryEvent {
-	return model.DeliveryEvent{Message: m.number, Worker: c.Env.Worker, What: what, Partition: commit.Partition, Offset: commit.Next - 1, Detail: commit.Detail}
+func (c *consumer) eventOf(commit adapters.Commit, m *message, what deliverylog.Step) deliverylog.Event {
+	return deliverylog.Event{Message: m.number, Worker: c.Env.Worker, What: what, Partition: commit.Partition, Offset: commit.Next - 1, Detail: commit.Detail}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // This file has the conditions that a plan waits for. The caller of each holds x.Mu.
@@ -27,8 +27,8 @@ func (x *execution) isIdle() bool {
 
 // showsScene reports whether the plan has come into its situation. A slow restart must not end a fault before that.
 func (x *execution) showsScene() bool {
-	inOrder := slices.SortedStableFunc(slices.Values(x.Events), func(a, b model.DeliveryEvent) int { return cmp.Compare(a.At, b.At) })
-	return x.scene.IsShownBy(&model.DeliveryLog{Events: inOrder})
+	inOrder := slices.SortedStableFunc(slices.Values(x.Events), func(a, b deliverylog.Event) int { return cmp.Compare(a.At, b.At) })
+	return x.scene.IsShownBy(&deliverylog.Log{Events: inOrder})
 }
 
 // isDone reports whether no message waits, no effect is in progress, and no delivery is parked.

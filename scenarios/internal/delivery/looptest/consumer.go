@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -78,7 +78,7 @@ func (x *execution) logMissingTopics(client topicUser, worker int) {
 	var logged sync.Map
 	client.OnMissingTopic(func(name string) {
 		if _, isLogged := logged.LoadOrStore(name, true); !isLogged {
-			x.Log(model.DeliveryEvent{Worker: worker, What: model.TopicMissing, Detail: name})
+			x.Log(deliverylog.Event{Worker: worker, What: deliverylog.TopicMissing, Detail: name})
 		}
 	})
 }
@@ -104,7 +104,7 @@ func (x *execution) start(ctx context.Context, worker int) {
 	}
 	if client, is := c.Client.(groupMember); is {
 		client.OnRebalance(func() {
-			x.Log(model.DeliveryEvent{Worker: worker, What: model.Rebalance})
+			x.Log(deliverylog.Event{Worker: worker, What: deliverylog.Rebalance})
 			c.awaitsRebalance.Store(false)
 		})
 	}
@@ -126,7 +126,7 @@ func (x *execution) start(ctx context.Context, worker int) {
 // returned notes why a loop has returned. The caller holds x.Mu.
 func (x *execution) returned(c *consumer, err error) {
 	if _, panicked := errors.AsType[instance.PanicError](err); panicked && c.newest != nil {
-		x.Add(c.newest.event(model.LoopPanicked, ""))
+		x.Add(c.newest.event(deliverylog.LoopPanicked, ""))
 	}
 	if err != nil && !c.Asked {
 		x.loopError = cmp.Or(x.loopError, err.Error())
@@ -134,14 +134,14 @@ func (x *execution) returned(c *consumer, err error) {
 }
 
 func (x *execution) killAll() {
-	for _, c := range x.Dismiss(model.WorkerCrashed) {
+	for _, c := range x.Dismiss(deliverylog.WorkerCrashed) {
 		c.Kill()
 	}
 }
 
 // shutDownAll asks the consumers to end, so that they commit what they have finished. It kills those that do not end in time.
 func (x *execution) shutDownAll(ctx context.Context) {
-	for _, c := range x.Dismiss(model.ContextEnded) {
+	for _, c := range x.Dismiss(deliverylog.ContextEnded) {
 		c.Call.Cancel()
 	}
 	if !x.wait(ctx, shutdownTimeout, func() bool { return len(x.Running()) == 0 }) {
@@ -155,7 +155,7 @@ func (x *execution) killOverdue() {
 	for _, c := range rig.Locked(&x.Mu, x.Running) {
 		if rig.Locked(&x.Mu, func() bool { return c.Asked }) {
 			x.suite.NotChecked(fmt.Sprintf("the end of an orderly stop that took more than %v; the kit killed the consumer, as a supervisor does", shutdownTimeout))
-			x.Log(model.DeliveryEvent{Worker: c.Env.Worker, What: model.WorkerCrashed})
+			x.Log(deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.WorkerCrashed})
 			c.Kill()
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -47,9 +47,9 @@ func (x *execution) deliver(c *consumer, m *message) *delivery {
 	}
 	c.latest[m], c.newest = d, d
 	x.toBroker.followsFailure = false
-	x.Add(d.event(model.Delivered, ""))
+	x.Add(d.event(deliverylog.Delivered, ""))
 	if time.Since(c.outage.At) < outageDuration {
-		x.Add(d.event(model.NetworkBroken, c.outage.Detail))
+		x.Add(d.event(deliverylog.NetworkBroken, c.outage.Detail))
 	}
 	return d
 }
@@ -105,11 +105,11 @@ func (x *execution) deliveryOf(c *consumer, value []byte) *delivery {
 	return d
 }
 
-func (d *delivery) event(what model.DeliveryStep, detail string) model.DeliveryEvent {
-	return model.DeliveryEvent{Message: d.message.number, Delivery: d.number, Worker: d.consumer.Env.Worker, What: what, Detail: detail}
+func (d *delivery) event(what deliverylog.Step, detail string) deliverylog.Event {
+	return deliverylog.Event{Message: d.message.number, Delivery: d.number, Worker: d.consumer.Env.Worker, What: what, Detail: detail}
 }
 
-func (d *delivery) log(what model.DeliveryStep, detail string) {
+func (d *delivery) log(what deliverylog.Step, detail string) {
 	d.logSeen(instance.Event{What: what, Detail: detail})
 }
 
@@ -121,13 +121,13 @@ func (d *delivery) logSeen(e instance.Event) {
 	e.At = time.Now() // under the lock, so that the event follows all that the log has
 	x.AddStop(d.event("", ""), e)
 	switch e.What {
-	case model.EffectApplied, model.KeyedEffect:
+	case deliverylog.EffectApplied, deliverylog.KeyedEffect:
 		m.applied = append(m.applied, detail)
-	case model.EffectExpected:
+	case deliverylog.EffectExpected:
 		m.owed = append(m.owed, detail)
-	case model.MessageAside:
+	case deliverylog.MessageAside:
 		m.isPutAside = true
-	case model.EffectFails:
+	case deliverylog.EffectFails:
 		x.effectError = cmp.Or(x.effectError, detail)
 	}
 }

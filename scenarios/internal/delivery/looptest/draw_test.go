@@ -10,7 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/ci/testlevel"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -75,7 +75,7 @@ func TestEachSceneNamesItsSituation(t *testing.T) {
 	s := suiteWithDatabase(t, &adapters.Loop{}, 2)
 	s.Config.RecoversPanics, s.Config.ResendsEvents, s.Config.Loop.SkipsUndecodable = true, true, true
 	for _, one := range slices.Concat(s.Scenes()...) {
-		if one.IsShownBy(&model.DeliveryLog{}) {
+		if one.IsShownBy(&deliverylog.Log{}) {
 			t.Errorf("an empty log shows the scene %q", one.Title)
 		}
 	}

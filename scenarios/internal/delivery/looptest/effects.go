@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
@@ -62,7 +62,7 @@ func (c counter) Statement() string {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	if statement != "" {
-		c.delivery.message.statements[statement] = c.delivery.event(model.EffectWritten, x.suite.Names.Of(c.name))
+		c.delivery.message.statements[statement] = c.delivery.event(deliverylog.EffectWritten, x.suite.Names.Of(c.name))
 	}
 	return statement
 }
@@ -93,7 +93,7 @@ func (d *delivery) trackEffect(ctx context.Context, effect func() error) error {
 	}()
 	err := effect()
 	if err != nil && !errors.Is(err, instance.ErrEffectFailed) && !d.consumer.IsDead() {
-		d.log(model.EffectFails, err.Error())
+		d.log(deliverylog.EffectFails, err.Error())
 	}
 	return err
 }
@@ -118,7 +118,7 @@ func (x *execution) callerOf(owner *consumer, r *observe.Request) *consumer {
 		}
 	}
 	if !owner.wasRefused.Swap(true) {
-		x.Log(model.DeliveryEvent{Worker: owner.Env.Worker, What: model.CallRefused, Detail: r.Line})
+		x.Log(deliverylog.Event{Worker: owner.Env.Worker, What: deliverylog.CallRefused, Detail: r.Line})
 	}
 	return owner
 }
@@ -149,7 +149,7 @@ func (x *execution) toProvider(ctx context.Context, c *consumer, r *observe.Requ
 		answer, err = counter.Send(ctx, r)
 		for _, d := range senders {
 			if r.WasDroppedFor(d.message.number) {
-				d.log(model.EffectExpected, r.Effect)
+				d.log(deliverylog.EffectExpected, r.Effect)
 			}
 		}
 		if answer != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -91,7 +92,7 @@ type mode struct {
 // eventKind is a kind of event of one message.
 type eventKind struct {
 	message int
-	what    model.DeliveryStep
+	what    deliverylog.Step
 }
 
 func (s *suite) newExecution(p *plan.Plan, m mode) *execution {
@@ -293,20 +294,20 @@ func (x *execution) lockPublished() {
 const maxCountedRepeats = playscenes.MostLoggedAttempts
 
 // noteProgress is [rig.Run.OnEvent].
-func (x *execution) noteProgress(e *model.DeliveryEvent) {
+func (x *execution) noteProgress(e *deliverylog.Event) {
 	kind := eventKind{e.Message, e.What}
 	x.eventCounts[kind]++
 	if x.eventCounts[kind] > maxCountedRepeats {
 		return
 	}
-	drains := e.What == model.Delivered || e.What == model.OffsetCommitted
+	drains := e.What == deliverylog.Delivered || e.What == deliverylog.OffsetCommitted
 	if drains && x.scene.IsOverdue() && !x.stalled {
 		x.Failure = cmp.Or(x.Failure, playscenes.ErrLeftOut)
 	}
 	switch e.What {
-	case model.Published, model.LoopReturned, model.Statement, model.CommittedBack, model.Rebalance, model.TopicMissing:
+	case deliverylog.Published, deliverylog.LoopReturned, deliverylog.Statement, deliverylog.CommittedBack, deliverylog.Rebalance, deliverylog.TopicMissing:
 		// These are no progress.
-	case model.EffectApplied, model.KeyedEffect, model.EffectWritten, model.OffsetCommitted:
+	case deliverylog.EffectApplied, deliverylog.KeyedEffect, deliverylog.EffectWritten, deliverylog.OffsetCommitted:
 		x.Returns = 0
 		clear(x.writesWithoutIDSinceCommit)
 		x.Move()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
@@ -109,27 +109,27 @@ func (x *execution) commonEffects() []string {
 // noteEnd logs the effects of the loop's transactions, and where a message without an effect lies. The caller holds x.Mu.
 func (x *execution) noteEnd(m *message) {
 	for _, row := range m.stored {
-		x.Add(model.DeliveryEvent{Message: m.number, Delivery: row.Delivery, Worker: m.workers[row.Delivery-1], What: model.CommittedEffect, Detail: row.Name})
+		x.Add(deliverylog.Event{Message: m.number, Delivery: row.Delivery, Worker: m.workers[row.Delivery-1], What: deliverylog.CommittedEffect, Detail: row.Name})
 	}
 	if m.isHalf && m.defect == "" {
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.ResultHalf})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.ResultHalf})
 	}
 	if m.result.What != "" && m.defect == "" {
-		x.Add(model.DeliveryEvent{Message: m.number, What: m.result.What, Detail: m.result.Detail})
+		x.Add(deliverylog.Event{Message: m.number, What: m.result.What, Detail: m.result.Detail})
 	}
 	x.noteOtherTopics(m)
 	if !m.isOpen() {
 		return
 	}
 	for _, name := range x.suite.effects {
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.EffectExpected, Detail: name})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.EffectExpected, Detail: name})
 	}
 	for _, at := range m.copies {
-		e := model.DeliveryEvent{Message: m.number, What: model.EndsPassed, Partition: at.partition, Offset: at.offset}
+		e := deliverylog.Event{Message: m.number, What: deliverylog.EndsPassed, Partition: at.partition, Offset: at.offset}
 		if times := x.reported[at.partition].GivenUp[at.offset]; times > 0 {
-			e.What, e.Detail = model.EndsDropped, fmt.Sprintf("%d deliveries", times)
+			e.What, e.Detail = deliverylog.EndsDropped, fmt.Sprintf("%d deliveries", times)
 		} else if m.isRetried || !x.reported[at.partition].Has(at.offset) {
-			e.What = model.EndsWaiting
+			e.What = deliverylog.EndsWaiting
 		}
 		x.Add(e)
 	}
@@ -139,18 +139,18 @@ func (x *execution) noteEnd(m *message) {
 func (x *execution) noteFacts() {
 	s := x.suite
 	hasCommitted := slices.ContainsFunc(x.reported, func(p adapters.Progress) bool { return p.Next > x.firstOffset || len(p.Single) > 0 })
-	facts := map[model.DeliveryStep]bool{
-		model.NeverCommits: !s.commits.Load() && !hasCommitted,
-		model.AcksMessages: s.Loop.Acks,
-		model.RenewsClaims: s.Config.RenewsClaims,
-		model.MaySkip:      s.skipsPoison,
-		model.MayRepeat:    s.Config.MayRepeat,
-		model.KeepsOrder:   s.Config.KeepsOrder,
-		model.StopsCleanly: s.Config.Loop.StopsCleanly,
+	facts := map[deliverylog.Step]bool{
+		deliverylog.NeverCommits: !s.commits.Load() && !hasCommitted,
+		deliverylog.AcksMessages: s.Loop.Acks,
+		deliverylog.RenewsClaims: s.Config.RenewsClaims,
+		deliverylog.MaySkip:      s.skipsPoison,
+		deliverylog.MayRepeat:    s.Config.MayRepeat,
+		deliverylog.KeepsOrder:   s.Config.KeepsOrder,
+		deliverylog.StopsCleanly: s.Config.Loop.StopsCleanly,
 	}
 	for _, fact := range slices.Sorted(maps.Keys(facts)) {
 		if facts[fact] {
-			x.Add(model.DeliveryEvent{What: fact})
+			x.Add(deliverylog.Event{What: fact})
 		}
 	}
 	x.Add(s.Loop.Words.Event())

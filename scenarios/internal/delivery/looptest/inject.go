@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -76,7 +76,7 @@ func corruptBody(m *message) {
 
 // shutDown asks the loop to end. An effect fails only if its own context ends with that.
 func shutDown(ctx context.Context, p place) plan.Fault {
-	p.log(model.ContextEnded, "")
+	p.log(deliverylog.ContextEnded, "")
 	p.execution.Mu.Lock()
 	p.consumer.Asked = true
 	canEnd := p.applying != nil && p.applying.Done() != nil // an effect is in progress, and its context can be cancelled
@@ -85,13 +85,13 @@ func shutDown(ctx context.Context, p place) plan.Fault {
 	if canEnd {
 		// A client may pass the end on through a goroutine. On a busy machine this wait can outlast a lease, so the log shows it.
 		p.park(ctx, func(w *timeout.Stopwatch) bool { return w.Total > quietPeriod })
-		p.log(model.Continues, "")
+		p.log(deliverylog.Continues, "")
 	}
 	return plan.NoFault
 }
 
 func endSession(ctx context.Context, p place) plan.Fault {
-	p.log(model.SessionOver, "")
+	p.log(deliverylog.SessionOver, "")
 	p.execution.Check("end the session", p.consumer.Client.Expire(ctx))
 	return plan.NoFault
 }
@@ -124,7 +124,7 @@ func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 			return p.missed()
 		}
 		p.setHit(hit)
-		p.log(model.BrokerDisturbed, string(f.Name))
+		p.log(deliverylog.BrokerDisturbed, string(f.Name))
 		return plan.NoFault
 	}
 }
@@ -161,7 +161,7 @@ func crashOncePassed(ctx context.Context, p place) plan.Fault {
 }
 
 func (x *execution) crash(c *consumer, at *message) {
-	x.Log(model.DeliveryEvent{Message: at.number, Worker: c.Env.Worker, What: model.WorkerCrashed})
+	x.Log(deliverylog.Event{Message: at.number, Worker: c.Env.Worker, What: deliverylog.WorkerCrashed})
 	c.Kill()
 }
 
@@ -265,7 +265,7 @@ func crashServer(ctx context.Context, p place) plan.Fault {
 	if !x.suite.CanCrashServer() || p.consumer.IsDead() {
 		return p.missed()
 	}
-	crash := p.event(model.ServerCrashed, "")
+	crash := p.event(deliverylog.ServerCrashed, "")
 	crash.At = x.Now()
 	happened, err := x.CrashServer(ctx)
 	x.Check("crash the server", err)

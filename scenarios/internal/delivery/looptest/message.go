@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -30,7 +30,7 @@ type message struct {
 	madeAt    time.Duration // when it was made and seeded
 	idle      time.Duration // see [observe.Timeline.Idle]
 
-	statements map[string]model.DeliveryEvent // from Message.SQL, with the event for their execution
+	statements map[string]deliverylog.Event // from Message.SQL, with the event for their execution
 	copies     []position
 	attempts   attempts
 	workers    []int    // the worker of each of its deliveries
@@ -39,10 +39,10 @@ type message struct {
 	owed       []string // see [observe.Request.WasDroppedFor]
 	isPutAside bool     // the loop has said that it is a dead letter
 	// As of the last [execution.look]:
-	stored    []observe.Row       // its committed effects
-	result    model.DeliveryEvent // of the watching queries; zero: unknown
-	isHalf    bool                // as between two requests of a clean delivery
-	isRetried bool                // it waits in another topic that the loop reads
+	stored    []observe.Row     // its committed effects
+	result    deliverylog.Event // of the watching queries; zero: unknown
+	isHalf    bool              // as between two requests of a clean delivery
+	isRetried bool              // it waits in another topic that the loop reads
 }
 
 // position is where a copy of a message lies.
@@ -68,7 +68,7 @@ func (x *execution) newMessage(key string, faults ...*fault) *message {
 	s := x.suite
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	m := &message{suite: s, number: len(x.messages) + 1, batch: x.batch, faults: faults, statements: map[string]model.DeliveryEvent{}}
+	m := &message{suite: s, number: len(x.messages) + 1, batch: x.batch, faults: faults, statements: map[string]deliverylog.Event{}}
 	m.inBatch = m.number
 	if m.batch == nil {
 		m.batch = s.Sender.New(1)
@@ -147,12 +147,12 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 		return nil
 	}
 	m.copies = append(m.copies, position{partition, offset})
-	x.Add(model.DeliveryEvent{Message: m.number, What: model.Published, Partition: partition, Offset: offset, Detail: string(m.Key)})
+	x.Add(deliverylog.Event{Message: m.number, What: deliverylog.Published, Partition: partition, Offset: offset, Detail: string(m.Key)})
 	if m.defect != "" {
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.NeverWorks, Detail: m.defect})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.NeverWorks, Detail: m.defect})
 	}
 	if x.committed[partition].Has(offset) {
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.CommittedEarly, Partition: partition, Offset: offset})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.CommittedEarly, Partition: partition, Offset: offset})
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (m *message) hasEffect() bool {
 		return false
 	}
 	if m.suite.watch != nil {
-		return m.result.What == model.ResultMatches || m.result.What == model.ResultBeyond
+		return m.result.What == deliverylog.ResultMatches || m.result.What == deliverylog.ResultBeyond
 	}
 	return len(had) > 0
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
@@ -103,11 +103,11 @@ func (x *execution) noteOtherTopics(m *message) {
 		x.suite.makesDeadLetters.Store(true)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(found)) {
-		if found[topic] >= model.ManyCopies {
-			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsRepeated, Detail: topic})
+		if found[topic] >= deliverylog.ManyCopies {
+			x.Add(deliverylog.Event{Message: m.number, What: deliverylog.EndsRepeated, Detail: topic})
 		}
 		if isGone {
-			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsElsewhere, Detail: topic})
+			x.Add(deliverylog.Event{Message: m.number, What: deliverylog.EndsElsewhere, Detail: topic})
 			x.noteExpiry(m, topic)
 		}
 	}
@@ -118,11 +118,11 @@ func (x *execution) noteOtherTopics(m *message) {
 		_, isOutput := x.suite.outputs[record.Topic]
 		isRetry := record.IsRead && !isOutput
 		if isRetry && !m.isRetried && m.isNamedIn(record) {
-			x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsRetried, Detail: record.Topic})
+			x.Add(deliverylog.Event{Message: m.number, What: deliverylog.EndsRetried, Detail: record.Topic})
 			break
 		}
 	}
 	for _, topic := range x.suite.outputs.unclear(x.messages, x.elsewhere) {
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.EndsUnclear, Detail: topic})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.EndsUnclear, Detail: topic})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -208,7 +208,7 @@ func (p path) sceneAt(title, words string, f rows.Fault, at playscenes.Place) pl
 	last := scene.Plan.Steps[len(scene.Plan.Steps)-1]
 	scene = scene.Showing(playscenes.Any(tracesOf(last)...)).Needing(need)
 	if f.Name == plan.Stall {
-		scene.Situation = append(scene.Situation, playscenes.Of(max(p.message, faultedMessage), model.Delivered))
+		scene.Situation = append(scene.Situation, playscenes.Of(max(p.message, faultedMessage), deliverylog.Delivered))
 	}
 	return scene
 }

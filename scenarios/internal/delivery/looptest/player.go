@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -74,10 +75,10 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 	invariant := stuck.Report.Reasons[0].Invariant
 	lacksEffect := invariant == model.EveryMessageEnds || invariant == model.NoLostEffect
 	if stuck.Shortcuts.Has(playscenes.Aged) && lacksEffect {
-		return stuck.AddFact(model.LeaseAged, "a long time"), nil
+		return stuck.AddFact(deliverylog.LeaseAged, "a long time"), nil
 	}
-	mayBeClaimed := stuck.Log.Has(model.Unacknowledged) && !stuck.Scene.Plan.IsFaultless()
-	if !stuck.Log.Has(model.EndsWaiting) && !mayBeClaimed {
+	mayBeClaimed := stuck.Log.Has(deliverylog.Unacknowledged) && !stuck.Scene.Plan.IsFaultless()
+	if !stuck.Log.Has(deliverylog.EndsWaiting) && !mayBeClaimed {
 		return stuck, nil // no lease has held the message
 	}
 	knowsLease := s.hasLongLease() || s.Config.LeaseIsKnown
@@ -85,7 +86,7 @@ func (s *suite) PlayPatiently(ctx context.Context, stuck *playscenes.Outcome) (*
 		return stuck, nil
 	}
 	if stuck.Unmoved != "" {
-		return stuck.AddFact(model.LeaseUnknown, stuck.Unmoved), nil
+		return stuck.AddFact(deliverylog.LeaseUnknown, stuck.Unmoved), nil
 	}
 	return s.tryLongestLease(ctx, stuck)
 }
@@ -103,5 +104,5 @@ func (s *suite) tryLongestLease(ctx context.Context, stuck *playscenes.Outcome) 
 	if err != nil || aged.Violated() || !aged.Shortcuts.Has(playscenes.Aged) {
 		return stuck, err
 	}
-	return stuck.AddFact(model.LeaseLonger, observe.Short(observe.LongestLease)), nil
+	return stuck.AddFact(deliverylog.LeaseLonger, observe.Short(observe.LongestLease)), nil
 }

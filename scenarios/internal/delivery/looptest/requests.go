@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -158,7 +158,7 @@ func (x *execution) namedDeliveries(c *consumer, r *proxy.Request) (deliveries [
 // guessDeliveries is for a loop that sends no ids. It probably works on the first message that is not committed. The caller holds x.Mu.
 func (x *execution) guessDeliveries(c *consumer, r *proxy.Request) []*delivery {
 	for _, e := range x.Events {
-		if e.What == model.Published && !x.committed[e.Partition].Has(e.Offset) && c.Client.Received() != "" {
+		if e.What == deliverylog.Published && !x.committed[e.Partition].Has(e.Offset) && c.Client.Received() != "" {
 			return []*delivery{x.deliveryAt(c, x.messages[e.Message-1], r.Text)}
 		}
 	}
@@ -200,29 +200,29 @@ func (c *consumer) messageOf(s *instance.Stop) *message {
 func (x *execution) logStop(c *consumer, from instance.Event) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if from.What == model.WorkerCrashed && from.Stop.Fault == plan.NoFault && c.Asked { // a real process has died of SIGTERM
+	if from.What == deliverylog.WorkerCrashed && from.Stop.Fault == plan.NoFault && c.Asked { // a real process has died of SIGTERM
 		if x.Ending {
-			from.Detail = model.EndOfTest
+			from.Detail = deliverylog.EndOfTest
 		}
 		if x.suite.Config.Loop.StopsCleanly { // so that excuses nothing
-			from.What = model.LoopReturned
+			from.What = deliverylog.LoopReturned
 		}
 	}
-	isLost := from.What == model.LostRequest || from.What == model.LostReply
+	isLost := from.What == deliverylog.LostRequest || from.What == deliverylog.LostReply
 	if isLost && from.Stop.Reply.Broken == "" && c.Asked {
 		return // the loop has abandoned the request itself, which excuses nothing
 	}
-	if from.What == model.Retried && c.messageOf(from.Stop) != c.messageOf(from.Stop.Repeats) {
+	if from.What == deliverylog.Retried && c.messageOf(from.Stop) != c.messageOf(from.Stop.Repeats) {
 		return // the loop has gone on with the same statement for another message
 	}
-	if from.What == model.NetworkBroken {
+	if from.What == deliverylog.NetworkBroken {
 		c.outage = from
 	}
-	e := model.DeliveryEvent{Worker: c.Env.Worker}
+	e := deliverylog.Event{Worker: c.Env.Worker}
 	if d := c.owners[from.Stop]; d != nil {
 		e = d.event("", "")
 	}
-	if from.What == model.Statement {
+	if from.What == deliverylog.Statement {
 		r := from.Stop.Request
 		if open := c.sessions[sessionID{r.Server, r.Session}]; len(open.deliveries) == 0 {
 			open.unnamed = append(open.unnamed, len(x.Events))
@@ -233,7 +233,7 @@ func (x *execution) logStop(c *consumer, from instance.Event) {
 		}
 	}
 	x.AddStop(e, from)
-	if from.What == model.ServerError && c.refusedWork.Load() == from.Stop {
-		x.AddStop(e, instance.Event{At: from.At, What: model.WorkRefused})
+	if from.What == deliverylog.ServerError && c.refusedWork.Load() == from.Stop {
+		x.AddStop(e, instance.Event{At: from.At, What: deliverylog.WorkRefused})
 	}
 }

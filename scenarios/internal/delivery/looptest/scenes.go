@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -39,38 +39,38 @@ func sceneOf(title string, consumers int, steps string) playscenes.Scene {
 }
 
 // tracesOf returns the events of which a log has one if a fault has happened.
-func tracesOf(step plan.Step) []model.DeliveryStep {
+func tracesOf(step plan.Step) []deliverylog.Step {
 	switch step.Fault {
 	case plan.HandlerFailed, plan.Poisoned, plan.FailsUntilLimit:
 		return instance.Traces(plan.EffectRequestLost)
 	case plan.FailsForEver, plan.Undecodable, plan.EmptyBody:
-		return []model.DeliveryStep{model.NeverWorks}
+		return []deliverylog.Step{deliverylog.NeverWorks}
 	case plan.CrashOncePassed, plan.MessageArrives:
 		return instance.Traces(plan.Stall)
 	case plan.ServerKilled:
-		return []model.DeliveryStep{model.ServerCrashed}
+		return []deliverylog.Step{deliverylog.ServerCrashed}
 	}
 	if traces := instance.Traces(step.Fault); traces != nil {
 		return traces
 	}
 	// A broker may inject each of its faults by itself.
-	own := map[plan.Fault]model.DeliveryStep{
-		plan.CommitRefused: model.RefusedCommit, plan.CommitReplyLost: model.UnseenCommit, plan.OffsetsReset: model.OffsetsReset,
-		plan.SessionOver: model.SessionOver, plan.TakenOver: model.SessionOver,
+	own := map[plan.Fault]deliverylog.Step{
+		plan.CommitRefused: deliverylog.RefusedCommit, plan.CommitReplyLost: deliverylog.UnseenCommit, plan.OffsetsReset: deliverylog.OffsetsReset,
+		plan.SessionOver: deliverylog.SessionOver, plan.TakenOver: deliverylog.SessionOver,
 	}
-	return []model.DeliveryStep{own[step.Fault], model.BrokerDisturbed}
+	return []deliverylog.Step{own[step.Fault], deliverylog.BrokerDisturbed}
 }
 
 // The moments of the situations that need more than their fault.
 func stands() playscenes.Moment    { return playscenes.Any(instance.Traces(plan.Stall)...) }
 func fails() playscenes.Moment     { return playscenes.Any(instance.Traces(plan.EffectRequestLost)...) }
-func crashes() playscenes.Moment   { return playscenes.Any(model.WorkerCrashed) }
-func starts() playscenes.Moment    { return playscenes.Any(model.LoopStarted) }
-func published() playscenes.Moment { return playscenes.Of(1, model.Published) }
-func received() playscenes.Moment  { return playscenes.Of(faultedMessage, model.Delivered) }
+func crashes() playscenes.Moment   { return playscenes.Any(deliverylog.WorkerCrashed) }
+func starts() playscenes.Moment    { return playscenes.Any(deliverylog.LoopStarted) }
+func published() playscenes.Moment { return playscenes.Of(1, deliverylog.Published) }
+func received() playscenes.Moment  { return playscenes.Of(faultedMessage, deliverylog.Delivered) }
 
 func isPutAside() playscenes.Moment {
-	return playscenes.Of(faultedMessage, model.MessageAside, model.EndsElsewhere)
+	return playscenes.Of(faultedMessage, deliverylog.MessageAside, deliverylog.EndsElsewhere)
 }
 
 const endsEarlier = "the loop puts a message aside after fewer failures"
@@ -105,14 +105,14 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 
 	thrice := sceneOf("the handler failed at a message three times", 1, atSecond+"handler-failed rounds=3").
 		Tagged(rows.FailedEffects).Unless(endsEarlier, fails(), isPutAside())
-	thrice.Narrower = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(model.EndsRetried)))
+	thrice.Narrower = new(playscenes.Scene{Title: "the handler failed at a message more than once"}.Showing(fails(), fails(), playscenes.Any(deliverylog.EndsRetried)))
 	first := []playscenes.Scene{
 		sceneOf("the handler failed at a message", 1, atSecond+"handler-failed rounds=1").
 			Tagged(rows.FailedEffects).Needing(s.needAtEffect()),
 		thrice,
 		slow,
 		sceneOf("a message arrived while the handler was busy with another one", 1, "publish k1; delivery-fault k1 fault=message-arrives"+before).
-			Showing(stands(), playscenes.Of(2, model.Published)).Needing(playscenes.Wanted),
+			Showing(stands(), playscenes.Of(2, deliverylog.Published)).Needing(playscenes.Wanted),
 		sceneOf(fmt.Sprintf("the same message was in the %s twice", cmp.Or(s.Loop.Words.Topic, "topic")), 1, "publish k1; publish k2; publish k1").
 			Tagged(rows.Duplicates).Showing(published().Times(2)...),
 	}
@@ -159,7 +159,7 @@ func (s *suite) scenesOfConsumer() []playscenes.Scene {
 	return []playscenes.Scene{
 		outlasts,
 		sceneOf("the consumer crashed right after "+commit, 1, atSecond+"crash point=after-commit").
-			Tagged(rows.Crashes).Showing(playscenes.Any(model.UnseenCommit), crashes()),
+			Tagged(rows.Crashes).Showing(playscenes.Any(deliverylog.UnseenCommit), crashes()),
 		sceneOf("one of two consumers crashed", 2, forTwo+"; delivery-fault k1 fault=crash"+before).Showing(starts(), starts(), crashes()),
 		sceneOf("one more consumer joined", 1, forTwo+andSecond+"instance-joins"+before).Showing(received(), starts()),
 		sceneOf("the handler failed at a message again and again", 1, atSecond+"poisoned").
@@ -210,10 +210,10 @@ func (s *suite) scenesOfBroker() (scenes []playscenes.Scene) {
 		}
 		scene := sceneOf(f.Title, 1, steps).Tagged(tagOfBrokerFault(name))
 		if f.HitsWrites {
-			scene = scene.Unless("the loop makes no such write for a failed message", playscenes.Any(model.BrokerDisturbed), fails())
+			scene = scene.Unless("the loop makes no such write for a failed message", playscenes.Any(deliverylog.BrokerDisturbed), fails())
 		}
 		if name == plan.TakenOver || name == plan.OffsetsReset {
-			scene.Situation = append(scene.Situation, playscenes.Any(model.Delivered))
+			scene.Situation = append(scene.Situation, playscenes.Any(deliverylog.Delivered))
 		}
 		scenes = append(scenes, scene.Needing(playscenes.Wanted))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
@@ -73,7 +73,7 @@ func (x *execution) hasBegun() bool {
 
 // keepsReturning reports whether the loop returns again and again. The caller holds x.Mu.
 func (x *execution) keepsReturning() bool {
-	return x.eventCounts[eventKind{what: model.LoopReturned}] >= maxEarlyReturns
+	return x.eventCounts[eventKind{what: deliverylog.LoopReturned}] >= maxEarlyReturns
 }
 
 // alwaysFails returns an error if the loop has met one, and has made no effect. The caller holds x.Mu.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -91,10 +91,10 @@ func (x *execution) noteStall() {
 		return
 	}
 	x.stalledUnclaimed = aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
-	x.Add(model.DeliveryEvent{Message: at + 1, What: model.LoopStalled, Detail: x.recoveryTime().String()})
+	x.Add(deliverylog.Event{Message: at + 1, What: deliverylog.LoopStalled, Detail: x.recoveryTime().String()})
 	for _, c := range x.Running() {
 		if client, is := c.Client.(adapters.Watcher); is {
-			x.Add(model.DeliveryEvent{Worker: c.Env.Worker, What: model.BrokerSaw, Detail: client.Seen()})
+			x.Add(deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.BrokerSaw, Detail: client.Seen()})
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (x *execution) awaitWorkAfterCommit(ctx context.Context) {
 // mayWorkAfterCommit is false if a fault has hit a message that lacks its effect, because a wait would let a retry in memory hide
 // that loss. The caller holds x.Mu.
 func (x *execution) mayWorkAfterCommit() bool {
-	explainsLoss := func(e model.DeliveryEvent) bool {
+	explainsLoss := func(e deliverylog.Event) bool {
 		return e.What.IsFault() && e.Message > 0 && x.isCommittedWithoutEffect(x.messages[e.Message-1])
 	}
 	return slices.ContainsFunc(x.messages, x.isCommittedWithoutEffect) && !slices.ContainsFunc(x.Events, explainsLoss)
@@ -177,7 +177,7 @@ func (x *execution) resetOffsets(ctx context.Context) error {
 				f.fired = true
 				x.committed[at.partition] = adapters.Progress{Next: at.offset}
 				x.reported[at.partition] = adapters.Progress{Next: at.offset}
-				x.Add(model.DeliveryEvent{Message: m.number, What: model.OffsetsReset, Partition: at.partition, Offset: at.offset})
+				x.Add(deliverylog.Event{Message: m.number, What: deliverylog.OffsetsReset, Partition: at.partition, Offset: at.offset})
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 )
 
@@ -91,6 +91,6 @@ func (x *execution) noteUnacknowledged(skipped []*message) {
 			continue
 		}
 		x.stalledUnclaimed = x.faultsFired == 0
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.Unacknowledged, Detail: fmt.Sprintf(detail, m.copies[held].offset, x.recoveryTime())})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.Unacknowledged, Detail: fmt.Sprintf(detail, m.copies[held].offset, x.recoveryTime())})
 	}
 }

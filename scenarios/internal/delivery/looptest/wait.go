@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -153,7 +153,7 @@ func (x *execution) redeliver(ctx context.Context) (redelivered bool) {
 		if !is {
 			continue
 		}
-		e := model.DeliveryEvent{At: x.Now(), Worker: c.Env.Worker, What: model.SessionOver}
+		e := deliverylog.Event{At: x.Now(), Worker: c.Env.Worker, What: deliverylog.SessionOver}
 		if had, _ := client.Redeliver(ctx); had { // after an error, the broker's own timeout does it
 			x.Mu.Lock()
 			x.Events = append(x.Events, e) // x.Add would count it as progress of the loop

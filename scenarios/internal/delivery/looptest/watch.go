@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -71,7 +71,7 @@ func (x *execution) batchSize() int {
 // readResult runs the test's queries for one message.
 func (x *execution) readResult(ctx context.Context, m *message) error {
 	dead, err := x.Lane.Data.DeadLetters(ctx, &observe.Messages{All: m.batch.All[m.inBatch-1 : m.inBatch]})
-	var judged []model.DeliveryEvent
+	var judged []deliverylog.Event
 	isHalf := false
 	if err == nil && x.suite.watch != nil && x.batch == nil {
 		var found observe.Result
@@ -91,14 +91,14 @@ func (x *execution) readResult(ctx context.Context, m *message) error {
 	defer x.Mu.Unlock()
 	if len(dead) > 0 && !m.isPutAside {
 		m.isPutAside = true
-		x.Add(model.DeliveryEvent{Message: m.number, What: model.MessageAside})
+		x.Add(deliverylog.Event{Message: m.number, What: deliverylog.MessageAside})
 	}
-	m.result = model.DeliveryEvent{}
+	m.result = deliverylog.Event{}
 	m.isHalf = isHalf
 	if len(judged) > 0 {
 		m.result = judged[len(judged)-1]
 	} else if x.batch != nil && x.isDue(m) {
-		m.result.What = model.ResultMatches
+		m.result.What = deliverylog.ResultMatches
 	}
 	return err
 }
@@ -132,7 +132,7 @@ func (x *execution) judgeTotal(ctx context.Context) error {
 		}
 		return nil
 	}
-	var result model.DeliveryEvent
+	var result deliverylog.Event
 	err = x.suite.AskOracle(x.suite.cleanRunsIn(x.Lane), func(o *observe.Oracle) (err error) {
 		result, err = o.JudgeTotal(ctx, found, len(x.batch.All), len(due), len(published), observe.Timeline{Now: x.Now(), Aged: x.Aged()})
 		return err
@@ -150,7 +150,7 @@ func (x *execution) judgeTotal(ctx context.Context) error {
 func (x *execution) failuresOf(m *message) (n int) {
 	for _, e := range x.Events {
 		switch {
-		case e.What == model.NetworkBroken || e.What == model.ServerCrashed:
+		case e.What == deliverylog.NetworkBroken || e.What == deliverylog.ServerCrashed:
 			n += maxCountedRepeats
 		case e.Message == m.number && e.What.IsFault():
 			n++

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -35,7 +35,7 @@ type Counter struct {
 	call      callsite.Sent // that makes the effect in progress
 }
 
-func (c Counter) log(what model.DeliveryStep, detail string) {
+func (c Counter) log(what deliverylog.Step, detail string) {
 	c.Log(instance.Event{At: time.Now(), What: what, Detail: detail, Sent: c.call})
 }
 
@@ -57,7 +57,7 @@ func (c Counter) Apply(ctx context.Context) error {
 		return nil
 	})
 	if errors.Is(err, errReplyLost) {
-		c.log(model.LostReply, model.ResponseOfEffect)
+		c.log(deliverylog.LostReply, deliverylog.ResponseOfEffect)
 	}
 	return err
 }
@@ -72,7 +72,7 @@ func (c Counter) ApplyTx(ctx context.Context, insert func(string) error) error {
 	return c.around(ctx, instance.Stop{Name: name}, func(*instance.Stop) error {
 		err := insert(statement)
 		if err == nil {
-			c.log(model.EffectWritten, name)
+			c.log(deliverylog.EffectWritten, name)
 		}
 		return err
 	})
@@ -125,7 +125,7 @@ func RowID(event string) string {
 // PutAside implements [adapters.EffectCounter].
 func (c Counter) PutAside() {
 	c.Called.Store(true)
-	c.log(model.MessageAside, "")
+	c.log(deliverylog.MessageAside, "")
 }
 
 // Row is an effect that a delivery has committed through [Counter.Statement].

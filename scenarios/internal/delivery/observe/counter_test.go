@@ -9,11 +9,12 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-type steps = []model.DeliveryStep
+type steps = []deliverylog.Step
 
 // newCounter returns a counter whose first effect meets the fault, and its log without the request lines.
 func newCounter(f plan.Fault) (Counter, *steps) {
@@ -21,7 +22,7 @@ func newCounter(f plan.Fault) (Counter, *steps) {
 	return Counter{
 		Harness: &adapters.Harness{}, Keys: &Keys{}, Names: &Names{}, Called: new(atomic.Bool),
 		Log: func(e instance.Event) {
-			if e.What != model.Statement {
+			if e.What != deliverylog.Statement {
 				*log = append(*log, e.What)
 			}
 		},
@@ -43,12 +44,12 @@ func TestProviderReplaysKnownKeys(t *testing.T) {
 		answers, gets [2]int // the status of the provider, and the status that the worker sees
 		log           steps
 	}{
-		{"no key", [2]string{}, plan.NoFault, [2]int{ok, ok}, [2]int{ok, ok}, steps{model.EffectApplied, model.EffectApplied}},
-		{"same key", [2]string{"a", "a"}, plan.NoFault, [2]int{ok, refused}, [2]int{ok, ok}, steps{model.KeyedEffect, model.EffectReplayed}},
-		{"other key", [2]string{"a", "b"}, plan.NoFault, [2]int{ok, ok}, [2]int{ok, ok}, steps{model.KeyedEffect, model.KeyedEffect}},
-		{"refusal", [2]string{"a", "a"}, plan.NoFault, [2]int{refused, ok}, [2]int{refused, ok}, steps{model.EffectFails, model.KeyedEffect}},
-		{"lost request", [2]string{"a", "a"}, plan.EffectRequestLost, [2]int{ok, ok}, [2]int{unavailable, ok}, steps{model.KeyedEffect}},
-		{"lost reply", [2]string{"a", "a"}, plan.EffectReplyLost, [2]int{ok, ok}, [2]int{noReply, ok}, steps{model.KeyedEffect, model.LostReply, model.EffectReplayed}},
+		{"no key", [2]string{}, plan.NoFault, [2]int{ok, ok}, [2]int{ok, ok}, steps{deliverylog.EffectApplied, deliverylog.EffectApplied}},
+		{"same key", [2]string{"a", "a"}, plan.NoFault, [2]int{ok, refused}, [2]int{ok, ok}, steps{deliverylog.KeyedEffect, deliverylog.EffectReplayed}},
+		{"other key", [2]string{"a", "b"}, plan.NoFault, [2]int{ok, ok}, [2]int{ok, ok}, steps{deliverylog.KeyedEffect, deliverylog.KeyedEffect}},
+		{"refusal", [2]string{"a", "a"}, plan.NoFault, [2]int{refused, ok}, [2]int{refused, ok}, steps{deliverylog.EffectFails, deliverylog.KeyedEffect}},
+		{"lost request", [2]string{"a", "a"}, plan.EffectRequestLost, [2]int{ok, ok}, [2]int{unavailable, ok}, steps{deliverylog.KeyedEffect}},
+		{"lost reply", [2]string{"a", "a"}, plan.EffectReplyLost, [2]int{ok, ok}, [2]int{noReply, ok}, steps{deliverylog.KeyedEffect, deliverylog.LostReply, deliverylog.EffectReplayed}},
 	} {
 		counter, log := newCounter(c.fault)
 		var got [2]int
@@ -69,7 +70,7 @@ func TestEndedContextPreventsEffect(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	before := counter.Apply(ctx)
 	cancel()
-	if after := counter.Apply(ctx); before != nil || after == nil || !slices.Equal(*log, steps{model.EffectApplied}) {
+	if after := counter.Apply(ctx); before != nil || after == nil || !slices.Equal(*log, steps{deliverylog.EffectApplied}) {
 		t.Errorf("returned %v, then %v, and logged %v; want one effect, then an error", before, after, *log)
 	}
 }

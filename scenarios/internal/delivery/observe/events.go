@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
@@ -98,9 +98,9 @@ func (e *Events) expects(watch string) bool {
 
 // JudgeEvents compares a result after all events with the expected one, or else with the clean ones. Where those differ, each column may
 // follow another order. The event has What and Detail.
-func (o *Oracle) JudgeEvents(found Result, at Timeline) model.DeliveryEvent {
+func (o *Oracle) JudgeEvents(found Result, at Timeline) deliverylog.Event {
 	e := o.Events
-	finding := model.DeliveryEvent{What: model.ResultMatches}
+	finding := deliverylog.Event{What: deliverylog.ResultMatches}
 	start := o.known[fmt.Sprint(1, []int(nil))]
 	for i, t := range o.withoutDrift(o.mask.apply(found), at) {
 		expected := e.results[0][i]
@@ -112,14 +112,14 @@ func (o *Oracle) JudgeEvents(found Result, at Timeline) model.DeliveryEvent {
 		if isLeftOut || isMixed || t.fits(expected, at.Aged) {
 			continue
 		}
-		if finding.What == model.ResultShort {
+		if finding.What == deliverylog.ResultShort {
 			continue // the first loss stays the finding
 		}
 		finding = t.deviation(expected, start[i], at.Aged)
 		// Only the rows and the numbers are compared, because a longer word is no second effect.
 		hasMore := slices.Compare(t.distance(start[i])[:2], expected.distance(start[i])[:2]) > 0
 		if !hasMore && !t.equal(expected) {
-			finding.What = model.ResultShort
+			finding.What = deliverylog.ResultShort
 		}
 	}
 	return finding

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Judge compares a result with the clean ones. The due messages must have had their effect, and the others may. It returns events
 // with Message, What and Detail, and reports whether the result is right.
-func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at Timeline) (events []model.DeliveryEvent, right bool, err error) {
+func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at Timeline) (events []deliverylog.Event, right bool, err error) {
 	found = o.withoutDrift(o.mask.apply(found), at)
 	start, err := o.cleanResult(ctx, n, nil)
 	if err != nil {
@@ -62,7 +62,7 @@ func (o *Oracle) Judge(ctx context.Context, found Result, n int, due []int, at T
 	wrongTables := differences(parts[unexplained], o.parts(closest)[unexplained], at.Aged)
 	finding := o.finding(found, closest, start, wrongTables, at.Aged)
 	isHalf := false
-	if finding.What == model.ResultBeyond {
+	if finding.What == deliverylog.ResultBeyond {
 		isHalf, err = o.isPartOfClean(ctx, found, start, n, finding.Message, at)
 	}
 	return blame(finding, found, start, due, isHalf), false, err
@@ -86,7 +86,7 @@ func (o *Oracle) isPartOfClean(ctx context.Context, found, start Result, n, mess
 	hasBegun, isShort := false, false
 	for i, t := range found {
 		isWhole := !slices.Contains(differences(found, whole, at.Aged), i)
-		if !isWhole && t.deviation(whole[i], start[i], at.Aged).What == model.ResultBeyond {
+		if !isWhole && t.deviation(whole[i], start[i], at.Aged).What == deliverylog.ResultBeyond {
 			return false, nil
 		}
 		if t.belongsTo(message, n) {
@@ -98,16 +98,16 @@ func (o *Oracle) isPartOfClean(ctx context.Context, found, start Result, n, mess
 }
 
 // blame returns the events for a wrong result. One message carries the finding e.
-func blame(e model.DeliveryEvent, found, start Result, due []int, isHalf bool) (events []model.DeliveryEvent) {
+func blame(e deliverylog.Event, found, start Result, due []int, isHalf bool) (events []deliverylog.Event) {
 	if len(due) > 0 && !slices.Contains(due, e.Message) && !isHalf {
 		e.Message = due[0]
 	}
 	for _, k := range due {
-		events = append(events, model.DeliveryEvent{Message: k, What: model.ResultMatches})
+		events = append(events, deliverylog.Event{Message: k, What: deliverylog.ResultMatches})
 	}
 	if isHalf {
-		e.What, e.Detail = model.ResultShort, found.describeOwn(start, e.Message)
-		events = append(events, model.DeliveryEvent{Message: e.Message, What: model.ResultHalf})
+		e.What, e.Detail = deliverylog.ResultShort, found.describeOwn(start, e.Message)
+		events = append(events, deliverylog.Event{Message: e.Message, What: deliverylog.ResultHalf})
 	}
 	return append(events, e)
 }
@@ -123,11 +123,11 @@ func (o *Oracle) allowedPauses(order []int, at Timeline) [][]int {
 
 // finding describes the first of the given tables, or else the first table that differs. If the test accepts a surplus, it
 // prefers any table that is short.
-func (o *Oracle) finding(found, expected, start Result, tables []int, aged time.Duration) model.DeliveryEvent {
+func (o *Oracle) finding(found, expected, start Result, tables []int, aged time.Duration) deliverylog.Event {
 	differing := differences(found, expected, aged)
 	first := append(tables, differing...)[0]
 	for _, i := range differing {
-		if e := found[i].deviation(expected[i], start[i], aged); o.MayRepeat && e.What == model.ResultShort {
+		if e := found[i].deviation(expected[i], start[i], aged); o.MayRepeat && e.What == deliverylog.ResultShort {
 			return e
 		}
 	}
@@ -135,8 +135,8 @@ func (o *Oracle) finding(found, expected, start Result, tables []int, aged time.
 }
 
 // deviation says whether a table has too much or too little.
-func (t table) deviation(expected, start table, aged time.Duration) model.DeliveryEvent {
-	e := model.DeliveryEvent{Message: max(t.message, 1), What: model.ResultShort}
+func (t table) deviation(expected, start table, aged time.Duration) deliverylog.Event {
+	e := deliverylog.Event{Message: max(t.message, 1), What: deliverylog.ResultShort}
 	e.Detail = fmt.Sprintf("%s: expected %s, found %s", t.watch, expected.describe(t), t.describe(expected))
 	isBeyond := slices.Compare(t.distance(start), expected.distance(start)) > 0
 	if t.equal(expected) { // only a masked time differs
@@ -149,7 +149,7 @@ func (t table) deviation(expected, start table, aged time.Duration) model.Delive
 		e.Detail = fmt.Sprintf("%s lies %s %s than after clean deliveries", t.column(c), Short(by.Abs().Round(10*time.Minute)), direction)
 	}
 	if isBeyond {
-		e.What = model.ResultBeyond
+		e.What = deliverylog.ResultBeyond
 	}
 	return e
 }
@@ -176,16 +176,16 @@ func differences(found, clean Result, aged time.Duration) (tables []int) {
 
 // matching returns the events for a result that equals a clean one. A due message that left no trace is lost all the same,
 // because code that takes it for another message does so in the clean deliveries, too.
-func matching(found, start Result, order, due []int) (events []model.DeliveryEvent, right bool) {
+func matching(found, start Result, order, due []int) (events []deliverylog.Event, right bool) {
 	right = true
 	changes := differences(found, start, 0)
 	for _, k := range order {
-		e := model.DeliveryEvent{Message: k, What: model.ResultMatches}
+		e := deliverylog.Event{Message: k, What: deliverylog.ResultMatches}
 		own := slices.IndexFunc(found, func(t table) bool { return t.message == k && t.Columns != nil })
 		changed := slices.ContainsFunc(changes, func(i int) bool { return found[i].message == k })
 		leftNoTrace := own >= 0 && !changed
 		if leftNoTrace && slices.Contains(due, k) && len(changes) > 0 {
-			e.What = model.ResultShort
+			e.What = deliverylog.ResultShort
 			e.Detail = fmt.Sprintf("%s: expected a change, found %s", found[own].watch, found[own].describe(start[own]))
 			right = false
 		}

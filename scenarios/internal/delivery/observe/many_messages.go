@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // A loop's plan has too many messages to try each order. But they are all alike, so two orders differ only in the names.
@@ -58,7 +58,7 @@ func (o *Oracle) HasTotal() bool {
 
 // JudgeTotal compares a result for n messages with those after clean deliveries of least to most of them, whichever and in whatever
 // order. The event has What and Detail.
-func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most int, at Timeline) (model.DeliveryEvent, error) {
+func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most int, at Timeline) (deliverylog.Event, error) {
 	alike := func(r Result) (parts Result) {
 		for _, part := range o.parts(o.withoutDrift(r, at)) {
 			parts = append(parts, part.nameless()...)
@@ -76,15 +76,15 @@ func (o *Oracle) JudgeTotal(ctx context.Context, found Result, n, least, most in
 	found = alike(o.mask.apply(found))
 	start, err := clean(0)
 	if err != nil {
-		return model.DeliveryEvent{}, err
+		return deliverylog.Event{}, err
 	}
-	var e model.DeliveryEvent
+	var e deliverylog.Event
 	for count := least; count <= most; count++ {
 		expected, err := clean(count)
 		if err != nil || differences(found, expected, at.Aged) == nil {
-			return model.DeliveryEvent{What: model.ResultMatches}, err
+			return deliverylog.Event{What: deliverylog.ResultMatches}, err
 		}
-		if count == least || e.What == model.ResultBeyond {
+		if count == least || e.What == deliverylog.ResultBeyond {
 			i := differences(found, expected, at.Aged)[0]
 			e = found[i].deviation(expected[i], start[i], at.Aged)
 		}

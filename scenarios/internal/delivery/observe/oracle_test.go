@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func cell(message int, value string) table {
@@ -39,13 +39,13 @@ func TestOracleJudgesResults(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		effects, due []int
-		want         model.DeliveryStep
+		want         deliverylog.Step
 	}{
-		{"each once", []int{2, 1}, []int{1, 2}, model.ResultMatches},
-		{"optional effect missing", []int{1}, []int{1}, model.ResultMatches},
-		{"optional effect present", []int{1, 2}, []int{1}, model.ResultMatches},
-		{"lost", []int{1}, []int{1, 2}, model.ResultShort},
-		{"duplicate", []int{1, 2, 2}, []int{1, 2}, model.ResultBeyond},
+		{"each once", []int{2, 1}, []int{1, 2}, deliverylog.ResultMatches},
+		{"optional effect missing", []int{1}, []int{1}, deliverylog.ResultMatches},
+		{"optional effect present", []int{1, 2}, []int{1}, deliverylog.ResultMatches},
+		{"lost", []int{1}, []int{1, 2}, deliverylog.ResultShort},
+		{"duplicate", []int{1, 2, 2}, []int{1, 2}, deliverylog.ResultBeyond},
 	} {
 		for name, query := range map[string]func(int, []int) Result{"counts": counts, "balance": balance} {
 			t.Run(c.name+"/"+name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestOracleJudgesResults(t *testing.T) {
 					t.Fatal(err)
 				}
 				events, right, err := o.Judge(t.Context(), query(2, c.effects), 2, c.due, Timeline{})
-				if err != nil || len(events) == 0 || events[len(events)-1].What != c.want || right != (c.want == model.ResultMatches) {
+				if err != nil || len(events) == 0 || events[len(events)-1].What != c.want || right != (c.want == deliverylog.ResultMatches) {
 					t.Errorf("Judge = %v, %t, %v, want %s last", events, right, err, c.want)
 				}
 				if e, err := o.JudgeTotal(t.Context(), query(2, c.effects), 2, len(c.due), 2, Timeline{}); err != nil || e.What != c.want {
@@ -75,7 +75,7 @@ func TestFindingNamesMessageAndValues(t *testing.T) {
 	}
 	events, _, err := o.Judge(t.Context(), counts(2, []int{1, 2, 2}), 2, []int{1, 2}, Timeline{})
 	const want = "orders: expected (n=1), found (n=2)"
-	if err != nil || !slices.ContainsFunc(events, func(e model.DeliveryEvent) bool { return e.Message == 2 && e.Detail == want }) {
+	if err != nil || !slices.ContainsFunc(events, func(e deliverylog.Event) bool { return e.Message == 2 && e.Detail == want }) {
 		t.Errorf("Judge = %v, %v, want %q for message 2", events, err, want)
 	}
 }

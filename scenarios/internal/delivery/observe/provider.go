@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -103,14 +103,14 @@ var errReplyLost = errors.New("the connection ended before the response (injecte
 func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err error) {
 	err = c.around(ctx, instance.Stop{Name: r.Effect, External: true, Remote: true, Relayed: r.Relayed}, func(before *instance.Stop) error {
 		c.call = before.Sent()
-		c.log(model.Statement, r.Line)
+		c.log(deliverylog.Statement, r.Line)
 		if r.Effect == "" {
 			answer = r.Execute()
 		} else {
 			answer = c.execute(r)
 		}
 		if r.WasDroppedFor(c.Message) {
-			c.log(model.EffectExpected, r.Effect)
+			c.log(deliverylog.EffectExpected, r.Effect)
 		}
 		if before.Fault == plan.EffectReplyLost {
 			return errReplyLost
@@ -121,7 +121,7 @@ func (c Counter) Send(ctx context.Context, r *Request) (answer *Answer, err erro
 	case errors.Is(err, instance.ErrEffectFailed):
 		return &Answer{Status: http.StatusServiceUnavailable, Header: http.Header{}, Body: []byte(err.Error())}, nil
 	case errors.Is(err, errReplyLost), err == nil && r.Relayed && ctx.Err() != nil:
-		c.log(model.LostReply, r.Line)
+		c.log(deliverylog.LostReply, r.Line)
 	}
 	return answer, err
 }
@@ -133,25 +133,25 @@ func (c Counter) execute(r *Request) *Answer {
 	c.Keys.mu.Lock()
 	defer c.Keys.mu.Unlock()
 	if first, isKnown := c.Keys.answers[k]; isKnown {
-		c.log(model.EffectReplayed, name)
+		c.log(deliverylog.EffectReplayed, name)
 		r.answeredAs = first.messages
 		return first.answer
 	}
 	answer := r.Execute()
 	switch {
 	case answer.Status >= http.StatusMultipleChoices:
-		c.log(model.EffectFails, name)
+		c.log(deliverylog.EffectFails, name)
 	case r.Key == "":
 		if r.lacksKey {
-			c.log(model.KeyMissing, name)
+			c.log(deliverylog.KeyMissing, name)
 		}
-		c.log(model.EffectApplied, name)
+		c.log(deliverylog.EffectApplied, name)
 	default:
 		if c.Keys.answers == nil {
 			c.Keys.answers = map[key]firstUse{}
 		}
 		c.Keys.answers[k] = firstUse{answer, r.Messages}
-		c.log(model.KeyedEffect, name)
+		c.log(deliverylog.KeyedEffect, name)
 	}
 	return answer
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -106,7 +107,7 @@ func batchSize(o Outcome) (size int) {
 	parts := map[part]int{}
 	committedWith := map[int64]int{} // messages, by the commit's offset
 	for _, e := range o.Log.Events {
-		if e.What == model.OffsetCommitted || e.What == model.UnseenCommit {
+		if e.What == deliverylog.OffsetCommitted || e.What == deliverylog.UnseenCommit {
 			committedWith[e.Offset]++
 		} else if match := rowsOfReply.FindStringSubmatch(e.Detail); match != nil {
 			rows, _ := strconv.Atoi(match[1])

@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -22,7 +23,7 @@ type fickle struct {
 }
 
 func passOf(one Scene) Outcome {
-	return Outcome{Scene: one, Log: &model.DeliveryLog{}, Report: checker.Report{Verdict: checker.Pass}}
+	return Outcome{Scene: one, Log: &deliverylog.Log{}, Report: checker.Report{Verdict: checker.Pass}}
 }
 
 func (f *fickle) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
@@ -40,17 +41,17 @@ func (f *fickle) Play(_ context.Context, all []Scene) (outcomes []Outcome, _ err
 	return outcomes, nil
 }
 
-func violating(id model.InvariantID, steps ...model.DeliveryStep) Outcome {
-	l := &model.DeliveryLog{Lease: time.Second}
+func violating(id model.InvariantID, steps ...deliverylog.Step) Outcome {
+	l := &deliverylog.Log{Lease: time.Second}
 	for _, step := range steps {
-		l.Events = append(l.Events, model.DeliveryEvent{What: step})
+		l.Events = append(l.Events, deliverylog.Event{What: step})
 	}
 	return Outcome{Log: l, Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: id, Sentence: "It went wrong."}}}}
 }
 
 func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 	const partial = checker.Verdict("partial")
-	stuck, late := violating(model.EveryMessageEnds), violating(model.AtMostOneEffect, model.RenewsClaims)
+	stuck, late := violating(model.EveryMessageEnds), violating(model.AtMostOneEffect, deliverylog.RenewsClaims)
 	for name, c := range map[string]struct {
 		failure Outcome
 		beside  bool
@@ -62,8 +63,8 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 		"doubled during a pause":             {failure: violating(model.AtMostOneEffect), rounds: 1, pause: time.Second, want: checker.Violated},
 		"out of order":                       {failure: violating(model.KeyOrderKept), rounds: 1, want: checker.Violated},
 		"acknowledged without its effect":    {failure: violating(model.NoLostEffect), rounds: 1, want: checker.Violated},
-		"missing in a loop without offsets":  {failure: violating(model.NoLostEffect, model.NeverCommits), rounds: 1, want: checker.Inconclusive},
-		"missing in a relay":                 {failure: violating(model.NoLostEffect, model.RelayTested), rounds: 1, want: checker.Inconclusive},
+		"missing in a loop without offsets":  {failure: violating(model.NoLostEffect, deliverylog.NeverCommits), rounds: 1, want: checker.Inconclusive},
+		"missing in a relay":                 {failure: violating(model.NoLostEffect, deliverylog.RelayTested), rounds: 1, want: checker.Inconclusive},
 		"stuck":                              {failure: stuck, rounds: 1, want: checker.Inconclusive},
 		"stuck during a short pause":         {failure: stuck, rounds: 1, pause: time.Second / 5, want: checker.Inconclusive},
 		"stuck during a long pause":          {failure: stuck, rounds: 1, pause: time.Second / 4, want: partial},
@@ -93,8 +94,8 @@ func TestViolationThatDoesNotRecurNeverVanishes(t *testing.T) {
 }
 
 func TestJobThatStaysUndoneOnceLeavesADoubt(t *testing.T) {
-	for _, fault := range []model.DeliveryStep{model.LateRequest, model.WorkerCrashed} {
-		overdue := violating(model.NoLostEffect, fault, model.JobOverdue)
+	for _, fault := range []deliverylog.Step{deliverylog.LateRequest, deliverylog.WorkerCrashed} {
+		overdue := violating(model.NoLostEffect, fault, deliverylog.JobOverdue)
 		overdue.Shortcuts = ParallelNamespaces
 		s := &Series{Player: keeping{}, Config: &config.Config{}, Optional: ^NoShortcuts}
 		s.Begin()
@@ -237,7 +238,7 @@ end 3
 		"the data cannot be read":       {data: observe.DataUnseen, want: checker.Pass, doubts: 1},
 		"it also fails without a crash": {data: observe.DataLost, controlFails: true, want: checker.Violated},
 	} {
-		l, err := model.ParseDeliveryLog(text)
+		l, err := deliverylog.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -267,7 +268,7 @@ lease 1s
 end 7
 `
 	for data, doubts := range map[observe.AfterCrash]int{observe.DataKept: 0, observe.RowsLost: 1} {
-		l, err := model.ParseDeliveryLog(text)
+		l, err := deliverylog.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -49,10 +50,10 @@ func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
 	// The test may have accepted a risk that explains the violation. But no risk covers a database that forgets rows.
 	passedByRisk := !o.Violated() && len(o.Report.Accepted) > 0
 	if passedByRisk && o.Crash == observe.RowsLost {
-		o.judgeWith(model.ServerLostData, rowsOfTable)
+		o.judgeWith(deliverylog.ServerLostData, rowsOfTable)
 	}
 
-	if !o.IsProof() || !o.Log.Has(model.ServerCrashed) || o.Crash == observe.DataKept {
+	if !o.IsProof() || !o.Log.Has(deliverylog.ServerCrashed) || o.Crash == observe.DataKept {
 		return nil
 	}
 	failsWithoutCrash, err := s.failsUnder(ctx, KeepsData, o, o.Shortcuts&Aged)
@@ -61,11 +62,11 @@ func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
 	}
 	switch o.Crash {
 	case observe.DataUnseen:
-		o.AddFact(model.ServerDataUnseen, "")
+		o.AddFact(deliverylog.ServerDataUnseen, "")
 	case observe.RowsLost:
-		o.AddFact(model.ServerLostData, rowsOfTable)
+		o.AddFact(deliverylog.ServerLostData, rowsOfTable)
 	default:
-		o.AddFact(model.ServerLostData, "")
+		o.AddFact(deliverylog.ServerLostData, "")
 	}
 	return nil
 }
@@ -74,14 +75,14 @@ func (s *Series) controlCrash(ctx context.Context, o *Outcome) error {
 // effect only if the commit loses a race. A crash right after the response loses it each time. If that plan shows the same
 // violation, reproduceLossByCrash returns its outcome, and otherwise o.
 func (s *Series) reproduceLossByCrash(ctx context.Context, o *Outcome) (*Outcome, error) {
-	isHandlerProcess := s.Tier == plan.Handler && o.Report.Output != "" && !o.Log.Has(model.InLoop)
+	isHandlerProcess := s.Tier == plan.Handler && o.Report.Output != "" && !o.Log.Has(deliverylog.InLoop)
 	isLoss := o.IsProof() && o.Report.Reasons[0].Invariant == model.NoLostEffect
 	if !isLoss || !isHandlerProcess {
 		return o, nil
 	}
 	// The log dates a commit by the time at which it was sent, and the kit may have read the data before it ended. So here a
 	// commit counts like any other statement of a transaction.
-	isInTransaction := func(e model.DeliveryEvent) bool { return e.Transaction > 0 }
+	isInTransaction := func(e deliverylog.Event) bool { return e.Transaction > 0 }
 	if !acksRightAfter(o.Log, isInTransaction) {
 		return o, nil
 	}
@@ -94,7 +95,7 @@ func (s *Series) reproduceLossByCrash(ctx context.Context, o *Outcome) (*Outcome
 	if err != nil || !o.recursIn(crashed) {
 		return o, err
 	}
-	leavesTransactionOpen := func(e model.DeliveryEvent) bool { return e.Transaction > 0 && e.Writes == "" }
+	leavesTransactionOpen := func(e deliverylog.Event) bool { return e.Transaction > 0 && e.Writes == "" }
 	if !acksRightAfter(crashed.Log, leavesTransactionOpen) {
 		return o, nil // no transaction was open, so the loss needs no crash
 	}
@@ -103,15 +104,15 @@ func (s *Series) reproduceLossByCrash(ctx context.Context, o *Outcome) (*Outcome
 }
 
 // acksRightAfter reports whether a delivery was acknowledged right after a matching statement, with no fault between them.
-func acksRightAfter(l *model.DeliveryLog, matches func(model.DeliveryEvent) bool) bool {
+func acksRightAfter(l *deliverylog.Log, matches func(deliverylog.Event) bool) bool {
 	type deliveryID struct{ message, number int }
 	lastMatched := map[deliveryID]bool{}
 	for _, e := range l.Events {
 		id := deliveryID{e.Message, e.Delivery}
 		switch {
-		case e.What == model.Statement:
+		case e.What == deliverylog.Statement:
 			lastMatched[id] = matches(e)
-		case e.What == model.Acknowledged && lastMatched[id]:
+		case e.What == deliverylog.Acknowledged && lastMatched[id]:
 			return true
 		case e.What.IsFault():
 			delete(lastMatched, id)

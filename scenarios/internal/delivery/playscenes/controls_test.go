@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -61,7 +62,7 @@ func (keeping) Forbid(Shortcuts) {}
 func (p keeping) PlayAlone(_ context.Context, one Scene, allowed Shortcuts) (*Outcome, error) {
 	o := passOf(one)
 	if allowed.Has(ReusedWorkers) && allowed.Has(KeptJobWorkers) || one.Control == WarmsWorkers && p.failsWarm {
-		o = violating(model.NoLostEffect, model.JobOverdue)
+		o = violating(model.NoLostEffect, deliverylog.JobOverdue)
 		o.Scene, o.Shortcuts = one, allowed
 	}
 	return &o, nil
@@ -71,7 +72,7 @@ func TestKeptWorkersAreBlamedOnlyIfWarmOnesPass(t *testing.T) {
 	for _, failsWarm := range []bool{false, true} {
 		s := &Series{Player: keeping{failsWarm: failsWarm}, Config: &config.Config{}, Optional: ^NoShortcuts}
 		s.Begin()
-		seen := violating(model.NoLostEffect, model.JobOverdue)
+		seen := violating(model.NoLostEffect, deliverylog.JobOverdue)
 		seen.Shortcuts = ReusedWorkers | KeptJobWorkers
 		failed, err := s.Confirm(t.Context(), &seen)
 		isOpen := failed != nil && failed.Report.Verdict == checker.Inconclusive
@@ -84,7 +85,7 @@ func TestKeptWorkersAreBlamedOnlyIfWarmOnesPass(t *testing.T) {
 // lateCommitter loses its message in each plan. Its last statement before the answer has these writes.
 type lateCommitter struct {
 	Player
-	last model.Writes
+	last deliverylog.Writes
 }
 
 func (lateCommitter) Scenes() [][]Scene { return nil }
@@ -92,7 +93,7 @@ func (lateCommitter) Scenes() [][]Scene { return nil }
 func (lateCommitter) FirstScenes() []Scene { return nil }
 
 func (p lateCommitter) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
-	o := violating(model.NoLostEffect, model.Statement, model.Acknowledged)
+	o := violating(model.NoLostEffect, deliverylog.Statement, deliverylog.Acknowledged)
 	o.Log.Events[0].Transaction, o.Log.Events[0].Writes = 1, p.last
 	o.Scene, o.Report.Output = one, "listening"
 	return &o, nil
@@ -100,8 +101,8 @@ func (p lateCommitter) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Ou
 
 func TestCrashShowsCommitThatRacedWithTheRead(t *testing.T) {
 	clean := Named(plan.Handler, 2, "nothing went wrong", "w1 deliver k1")
-	for atCrash, wantsCrash := range map[model.Writes]bool{"": true, model.Kept: false} {
-		seen, _ := lateCommitter{last: model.Kept}.PlayAlone(t.Context(), clean, NoShortcuts)
+	for atCrash, wantsCrash := range map[deliverylog.Writes]bool{"": true, deliverylog.Kept: false} {
+		seen, _ := lateCommitter{last: deliverylog.Kept}.PlayAlone(t.Context(), clean, NoShortcuts)
 		s := &Series{Player: lateCommitter{last: atCrash}, Config: &config.Config{}, Tier: plan.Handler}
 		shown, err := s.reproduceLossByCrash(t.Context(), seen)
 		if err != nil || (shown != seen) != wantsCrash {

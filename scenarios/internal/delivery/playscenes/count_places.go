@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -169,17 +170,17 @@ const MostLoggedAttempts = 8
 // deadLetters counts the messages that the code has put aside. That is no harm, but such a message may have had no effect.
 type deadLetters struct{ messages, fewestFailures int }
 
-func putsAside(e model.DeliveryEvent) bool {
-	return e.What == model.MessageAside || e.What == model.EndsElsewhere
+func putsAside(e deliverylog.Event) bool {
+	return e.What == deliverylog.MessageAside || e.What == deliverylog.EndsElsewhere
 }
 
 // with adds those of a log. A message that can never work belongs there, so it does not count.
-func (d deadLetters) with(l *model.DeliveryLog) deadLetters {
+func (d deadLetters) with(l *deliverylog.Log) deadLetters {
 	failures := map[int]int{} // by message
 	isCounted := map[int]bool{}
 	for _, e := range l.Events {
 		switch {
-		case e.What == model.NeverWorks:
+		case e.What == deliverylog.NeverWorks:
 			isCounted[e.Message] = true
 		case e.What.IsFault():
 			failures[e.Message]++

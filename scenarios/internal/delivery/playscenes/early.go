@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -29,7 +29,7 @@ func (s *Series) PlayEarly(ctx context.Context, scenes []Scene, found func(check
 		o := &outcomes[0]
 		isClearPass := o.passed() && !o.Missed && !o.Doubtful
 		switch {
-		case o.Log.Has(model.TimePasses): // counts for nothing
+		case o.Log.Has(deliverylog.TimePasses): // counts for nothing
 		case isClearPass && o.Report.Counts.Unavoidable == 0:
 			s.Add(o)
 			s.passedEarly = append(s.passedEarly, scene.Title)

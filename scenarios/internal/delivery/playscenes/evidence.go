@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // evidence is all that the kit knows about one violation. [next] reads nothing else.
@@ -84,8 +84,8 @@ const (
 func (s *Series) evidenceOf(o *Outcome) evidence {
 	v := violation{
 		isProved:       o.IsProof(),
-		needsHeartbeat: o.Log.Has(model.RenewsClaims),
-		hasOverdueJob:  o.Log.Has(model.JobOverdue),
+		needsHeartbeat: o.Log.Has(deliverylog.RenewsClaims),
+		hasOverdueJob:  o.Log.Has(deliverylog.JobOverdue),
 		hadShortWait:   o.JobWait.WasCutShort,
 		taken:          o.Shortcuts,
 		optional:       s.Optional,

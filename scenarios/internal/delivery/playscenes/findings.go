@@ -5,6 +5,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -62,7 +63,7 @@ func (f finding) covers(o *Outcome) bool {
 func (s *Series) findingOf(r checker.Report) finding {
 	f := findingOf(r, s.OfHandler)
 	f.When = s.inOwnWords(f.When)
-	if l, err := model.ParseDeliveryLog(r.History); err == nil && s.OfHandler {
+	if l, err := deliverylog.Parse(r.History); err == nil && s.OfHandler {
 		s.offerServiceFacts(&f, l)
 	}
 	return f
@@ -71,7 +72,7 @@ func (s *Series) findingOf(r checker.Report) finding {
 func findingOf(r checker.Report, offersCell bool) finding {
 	f := finding{report: r, isConfirmed: true}
 	reason := r.Reasons[0]
-	if l, err := model.ParseDeliveryLog(r.History); err == nil {
+	if l, err := deliverylog.Parse(r.History); err == nil {
 		f.Finding, f.risk = checker.KnownRisk(l)
 		if f.risk == "" && offersCell {
 			f.Finding, f.risk = checker.KnownCell(l)
@@ -127,7 +128,7 @@ func (o *Outcome) isNewBeside(known []finding) bool {
 func (o *Outcome) assumeRisksOf(known []finding) {
 	for _, f := range known {
 		if f.risk != "" && o.Violated() && o.Scene.hasSlowWork() == slices.Contains(f.causes, rows.SlowEndpoint) {
-			o.judgeWith(model.RiskAccepted, string(f.risk))
+			o.judgeWith(deliverylog.RiskAccepted, string(f.risk))
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // A first run waits for a failed job only about as long as a clean job may take. But a right queue may look for retries at longer,
@@ -35,7 +35,7 @@ func (c *confirmation) playWithLongWait(ctx context.Context) (result, error) {
 			control.Scene = c.first.Scene
 			c.replay = control
 			return failed, nil
-		case !control.passed(), control.Log.Has(model.JobOverdue): // an accepted loss shows no late job either
+		case !control.passed(), control.Log.Has(deliverylog.JobOverdue): // an accepted loss shows no late job either
 			return timedOut, nil
 		case control.JobWait.Lasted > c.first.JobWait.Lasted:
 			gap := fmt.Sprintf("one run of %q, which ended before its job was done; a later run has shown that this job can need more time", scene.Title)

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
 func TestOnlyJobThatIsDoneLateExcusesShortWait(t *testing.T) {
 	const shortWait, longWait = time.Second, time.Minute
 	lostButAccepted := passOf(Scene{})
-	lostButAccepted.Log.Events = []model.DeliveryEvent{{What: model.JobOverdue}}
+	lostButAccepted.Log.Events = []deliverylog.Event{{What: deliverylog.JobOverdue}}
 	for name, c := range map[string]struct {
 		control Outcome
 		waited  time.Duration
@@ -19,12 +20,12 @@ func TestOnlyJobThatIsDoneLateExcusesShortWait(t *testing.T) {
 	}{
 		"done in time":          {passOf(Scene{}), shortWait / 2, passed},
 		"done late":             {passOf(Scene{}), 2 * shortWait, wasLate},
-		"lost":                  {violating(model.NoLostEffect, model.JobOverdue), longWait, timedOut},
+		"lost":                  {violating(model.NoLostEffect, deliverylog.JobOverdue), longWait, timedOut},
 		"lost by accepted risk": {lostButAccepted, longWait, timedOut},
 		"doubled":               {violating(model.AtMostOneEffect), 2 * shortWait, failed},
 	} {
 		c.control.JobWait.Lasted = c.waited
-		first := violating(model.NoLostEffect, model.JobOverdue)
+		first := violating(model.NoLostEffect, deliverylog.JobOverdue)
 		first.JobWait = JobWait{Lasted: shortWait, WasCutShort: true}
 		s := &Series{Player: sameAgain{result: &c.control}, Config: &config.Config{}}
 		got, err := (&confirmation{series: s, first: &first}).playWithLongWait(t.Context())

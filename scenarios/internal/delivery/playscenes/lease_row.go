@@ -6,6 +6,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
@@ -25,19 +26,19 @@ const (
 )
 
 // showsTakeover reports whether a rival has finished a message while its first worker stood still, and time had passed.
-func showsTakeover(l *model.DeliveryLog) bool {
-	var standing *model.DeliveryEvent
+func showsTakeover(l *deliverylog.Log) bool {
+	var standing *deliverylog.Event
 	hasPaused := false
 	for _, e := range l.Events {
 		switch {
-		case standing == nil && slices.Contains([]model.DeliveryStep{model.StandsBefore, model.StandsAfter, model.LateRequest}, e.What):
+		case standing == nil && slices.Contains([]deliverylog.Step{deliverylog.StandsBefore, deliverylog.StandsAfter, deliverylog.LateRequest}, e.What):
 			standing = &e
 		case standing == nil:
-		case e.What == model.TimePasses:
+		case e.What == deliverylog.TimePasses:
 			hasPaused = true
-		case e.What == model.Continues && e.Worker == standing.Worker:
+		case e.What == deliverylog.Continues && e.Worker == standing.Worker:
 			return false
-		case e.What == model.Acknowledged && e.Message == standing.Message && hasPaused:
+		case e.What == deliverylog.Acknowledged && e.Message == standing.Message && hasPaused:
 			return true
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
@@ -45,7 +45,7 @@ func (s Scene) Unless(reason string, moments ...Moment) Scene {
 	return s
 }
 
-func (s Scene) reasonIn(l *model.DeliveryLog) string {
+func (s Scene) reasonIn(l *deliverylog.Log) string {
 	for _, reason := range s.reasons {
 		if reason.IsShownBy(l) {
 			return reason.Title

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -25,14 +25,14 @@ func (p *lateToFire) Play(ctx context.Context, all []Scene) ([]Outcome, error) {
 }
 
 func (p *lateToFire) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outcome, error) {
-	steps := []model.DeliveryStep{model.Delivered, model.EffectApplied, model.Acknowledged}
+	steps := []deliverylog.Step{deliverylog.Delivered, deliverylog.EffectApplied, deliverylog.Acknowledged}
 	p.runs++
 	if p.runs >= p.firesIn {
-		steps = append(steps, model.WorkerCrashed)
+		steps = append(steps, deliverylog.WorkerCrashed)
 	}
-	l := &model.DeliveryLog{}
+	l := &deliverylog.Log{}
 	for _, step := range steps {
-		l.Events = append(l.Events, model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1, What: step})
+		l.Events = append(l.Events, deliverylog.Event{Message: 1, Delivery: 1, Worker: 1, What: step})
 	}
 	return Judge(one, l, time.Now(), false, TitleOf(l)), nil
 }
@@ -40,7 +40,7 @@ func (p *lateToFire) PlayAlone(_ context.Context, one Scene, _ Shortcuts) (*Outc
 func TestMissedSceneNeedsAReasonOrAnotherRun(t *testing.T) {
 	const never = 100
 	type result struct{ runs, passed, ruledOut, gaps, doubts int }
-	crash := Named(plan.Handler, 1, "a worker crashed", "w1 deliver k1").Showing(Any(model.WorkerCrashed))
+	crash := Named(plan.Handler, 1, "a worker crashed", "w1 deliver k1").Showing(Any(deliverylog.WorkerCrashed))
 	required := crash.Needing(Required)
 	for name, c := range map[string]struct {
 		scene   Scene
@@ -51,9 +51,9 @@ func TestMissedSceneNeedsAReasonOrAnotherRun(t *testing.T) {
 		"never fires":                {required, never, result{runs: 12, gaps: 1, doubts: 1}},
 		"at an occasional place":     {crash.Needing(Wanted), never, result{runs: 4, gaps: 1}},
 		"optional":                   {crash, never, result{runs: 1, gaps: 1}},
-		"a reason in the log":        {required.Unless("why", Any(model.Acknowledged)), never, result{runs: 1, ruledOut: 1}},
-		"a reason that it lacks":     {required.Unless("why", Any(model.WaitsForLock)), never, result{runs: 12, gaps: 1, doubts: 1}},
-		"fires in spite of a reason": {required.Unless("why", Any(model.Acknowledged)), 1, result{runs: 1, passed: 1}},
+		"a reason in the log":        {required.Unless("why", Any(deliverylog.Acknowledged)), never, result{runs: 1, ruledOut: 1}},
+		"a reason that it lacks":     {required.Unless("why", Any(deliverylog.WaitsForLock)), never, result{runs: 12, gaps: 1, doubts: 1}},
+		"fires in spite of a reason": {required.Unless("why", Any(deliverylog.Acknowledged)), 1, result{runs: 1, passed: 1}},
 	} {
 		player := &lateToFire{scene: c.scene, firesIn: c.firesIn}
 		s := &Series{Player: player, Config: &config.Config{}}

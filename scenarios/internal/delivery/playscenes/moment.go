@@ -4,27 +4,27 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Moment is an event that a log has to show.
 type Moment struct {
 	Message, Delivery int // from 1; 0: any
-	OneOf             []model.DeliveryStep
+	OneOf             []deliverylog.Step
 	// The time since the previous moment is at least After, and less than Within. Zero is no limit.
 	After, Within time.Duration
 }
 
 // Any is a moment of the plan.
-func Any(oneOf ...model.DeliveryStep) Moment { return Moment{OneOf: oneOf} }
+func Any(oneOf ...deliverylog.Step) Moment { return Moment{OneOf: oneOf} }
 
 // Of is a moment of one message.
-func Of(message int, oneOf ...model.DeliveryStep) Moment {
+func Of(message int, oneOf ...deliverylog.Step) Moment {
 	return Moment{Message: message, OneOf: oneOf}
 }
 
 // In is a moment of one delivery of the first message.
-func In(delivery int, oneOf ...model.DeliveryStep) Moment {
+func In(delivery int, oneOf ...deliverylog.Step) Moment {
 	return Moment{Message: 1, Delivery: delivery, OneOf: oneOf}
 }
 
@@ -50,10 +50,10 @@ func (s Scene) Showing(moments ...Moment) Scene {
 }
 
 // IsShownBy reports whether a log has the scene's situation.
-func (s Scene) IsShownBy(l *model.DeliveryLog) bool {
+func (s Scene) IsShownBy(l *deliverylog.Log) bool {
 	rest, last := l.Events, time.Duration(0)
 	for _, m := range s.Situation {
-		at := slices.IndexFunc(rest, func(e model.DeliveryEvent) bool { return m.matches(e, e.At-last) })
+		at := slices.IndexFunc(rest, func(e deliverylog.Event) bool { return m.matches(e, e.At-last) })
 		if at < 0 {
 			return false
 		}
@@ -63,12 +63,12 @@ func (s Scene) IsShownBy(l *model.DeliveryLog) bool {
 }
 
 // matches reports whether an event is this moment. elapsed is the time since the previous moment.
-func (m Moment) matches(e model.DeliveryEvent, elapsed time.Duration) bool {
+func (m Moment) matches(e deliverylog.Event, elapsed time.Duration) bool {
 	switch {
 	case elapsed < m.After, m.Within != 0 && elapsed >= m.Within:
 		return false
 	case m.Message != 0 && e.Message != m.Message, m.Delivery != 0 && e.Delivery != m.Delivery:
 		return false
 	}
-	return slices.Contains(m.OneOf, e.What) && e.Detail != model.EndOfTest
+	return slices.Contains(m.OneOf, e.What) && e.Detail != deliverylog.EndOfTest
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -39,8 +40,8 @@ func (s *Series) withoutBystanders(ctx context.Context, failed *Outcome) *Outcom
 
 // isAsCertainAs reports whether a violation needs no further confirmation than another one has had.
 func (o *Outcome) isAsCertainAs(confirmed *Outcome) bool {
-	if o.Log.Has(model.PublishedOnAndOn) { // both runs have seen a publish after the same wait
-		return confirmed.Log.Has(model.PublishedOnAndOn)
+	if o.Log.Has(deliverylog.PublishedOnAndOn) { // both runs have seen a publish after the same wait
+		return confirmed.Log.Has(deliverylog.PublishedOnAndOn)
 	}
 	return o.IsProof() && (!o.Shortcuts.Has(SkippedTimers) || confirmed.Shortcuts.Has(SkippedTimers))
 }
@@ -70,7 +71,7 @@ func controlsOf(failed *Outcome) (controls []*plan.Plan) {
 	}
 	harmed := failed.Report.Reasons[0].MessageID
 	blamesOthers := slices.Equal(rowOf(harmed, failed.Log, ""), []model.Cause{rows.OtherMessage})
-	areIndependent := !failed.Log.Has(model.OfKind) && p.Tier != plan.Relay // unlike the events about one thing
+	areIndependent := !failed.Log.Has(deliverylog.OfKind) && p.Tier != plan.Relay // unlike the events about one thing
 	if !blamesOthers || !areIndependent {
 		return controls
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
@@ -15,7 +15,7 @@ import (
 // Outcome is a plan with its judged log.
 type Outcome struct {
 	Scene  Scene
-	Log    *model.DeliveryLog
+	Log    *deliverylog.Log
 	Misuse error // of the kit by the code under test
 	Report checker.Report
 	// IsWaiting says that the plan has come to a long wait, and has no log yet; see [OnWait].
@@ -74,7 +74,7 @@ func (o *Outcome) IsProof() bool {
 
 // HasWaited reports whether the plan has a violation, and took the recovery time for it.
 func (o *Outcome) HasWaited() bool {
-	return o.Violated() && slices.ContainsFunc([]model.DeliveryStep{model.LoopStalled, model.PublishedOnAndOn, model.JobOverdue, model.Unacknowledged}, o.Log.Has)
+	return o.Violated() && slices.ContainsFunc([]deliverylog.Step{deliverylog.LoopStalled, deliverylog.PublishedOnAndOn, deliverylog.JobOverdue, deliverylog.Unacknowledged}, o.Log.Has)
 }
 
 // isSlow reports whether a failed plan has waited for a stuck message or for a long lease.
@@ -92,14 +92,14 @@ func (o *Outcome) clone() *Outcome {
 func (o *Outcome) isLeftOut() bool { return o.Log == nil && !o.Violated() }
 
 // AddFact appends a fact about the whole run to the log of a violation, and judges it again.
-func (o *Outcome) AddFact(what model.DeliveryStep, detail string) *Outcome {
+func (o *Outcome) AddFact(what deliverylog.Step, detail string) *Outcome {
 	if o.Violated() {
 		o.judgeWith(what, detail)
 	}
 	return o
 }
 
-func (o *Outcome) judgeWith(what model.DeliveryStep, detail string) {
+func (o *Outcome) judgeWith(what deliverylog.Step, detail string) {
 	AppendFact(o.Log, what, detail)
 	output := o.Report.Output
 	o.judge()
@@ -107,11 +107,11 @@ func (o *Outcome) judgeWith(what model.DeliveryStep, detail string) {
 }
 
 // AppendFact appends a fact about the whole run to a log, unless that is empty.
-func AppendFact(l *model.DeliveryLog, what model.DeliveryStep, detail string) {
+func AppendFact(l *deliverylog.Log, what deliverylog.Step, detail string) {
 	if len(l.Events) == 0 {
 		return
 	}
-	fact := model.DeliveryEvent{At: l.Events[len(l.Events)-1].At, What: what, Detail: secrets.Hide(detail)}
+	fact := deliverylog.Event{At: l.Events[len(l.Events)-1].At, What: what, Detail: secrets.Hide(detail)}
 	if first := l.Events[0]; !l.OfLoop() && !l.OfRelay() { // each event of a handler belongs to a delivery
 		fact.Message = first.Message
 		fact.Delivery = first.Delivery
@@ -123,7 +123,7 @@ func AppendFact(l *model.DeliveryLog, what model.DeliveryStep, detail string) {
 func (o *Outcome) violationSentence() string { return o.Report.Reasons[0].Sentence }
 
 // Judge judges the log of a plan that has just ended. If the log does not show the scene's situation, it gets actualTitle.
-func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actualTitle string) *Outcome {
+func Judge(scene Scene, l *deliverylog.Log, began time.Time, missed bool, actualTitle string) *Outcome {
 	if !missed {
 		missed = !scene.IsShownBy(l)
 	}
@@ -139,10 +139,10 @@ func Judge(scene Scene, l *model.DeliveryLog, began time.Time, missed bool, actu
 	o.RuledOut = scene.reasonIn(l)
 	o.judge()
 	if scene.Beyond != "" {
-		o.AddFact(model.BeyondDeclared, scene.Beyond)
+		o.AddFact(deliverylog.BeyondDeclared, scene.Beyond)
 	}
 	if scene.MayBlock {
-		o.AddFact(model.ManyRefusals, "")
+		o.AddFact(deliverylog.ManyRefusals, "")
 	}
 	return o
 }

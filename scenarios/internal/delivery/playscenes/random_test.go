@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
@@ -21,7 +22,7 @@ type numbered struct {
 func (n *numbered) Draw(int) Scene { return Scene{} }
 
 func (n *numbered) Play(_ context.Context, all []Scene) ([]Outcome, error) {
-	return []Outcome{{Scene: all[0], Log: &model.DeliveryLog{}, Report: n.play(n.drawn.Add(1))}}, nil
+	return []Outcome{{Scene: all[0], Log: &deliverylog.Log{}, Report: n.play(n.drawn.Add(1))}}, nil
 }
 
 func (n *numbered) PlayAlone(ctx context.Context, one Scene, _ Shortcuts) (*Outcome, error) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -55,7 +55,7 @@ func (s *Series) replayOnce(ctx context.Context, p *plan.Plan) (*Outcome, error)
 	if err != nil || !o.Violated() {
 		return o, err
 	}
-	if o.Shortcuts.Has(Aged) || o.Log.Has(model.PauseLeftOut) {
+	if o.Shortcuts.Has(Aged) || o.Log.Has(deliverylog.PauseLeftOut) {
 		return s.withPatience(ctx, o)
 	}
 	return o, nil
@@ -70,7 +70,7 @@ func (s *Series) searchAgain(ctx context.Context, p *plan.Plan, passed *Outcome)
 	if !passed.MissedRequest {
 		return nil, nil
 	}
-	requests := slices.DeleteFunc(slices.Clone(passed.Log.Events), func(e model.DeliveryEvent) bool { return e.What != model.Statement })
+	requests := slices.DeleteFunc(slices.Clone(passed.Log.Events), func(e deliverylog.Event) bool { return e.What != deliverylog.Statement })
 	for _, moved := range plan.AtEachRequest(p, len(requests)) {
 		o, err := s.replayOnce(ctx, moved)
 		if err != nil || o.Violated() {

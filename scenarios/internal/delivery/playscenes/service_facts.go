@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -24,7 +24,7 @@ func (s *Series) tryServiceFacts(ctx context.Context, failed *Outcome, r *checke
 		fails, err := s.failsUnder(ctx, control, failed, failed.Shortcuts&Aged)
 		return !fails && err == nil
 	}
-	if !s.Config.RecoversPanics && failed.Log.Has(model.SurvivesPanics) && passesUnder(EndsAtPanic) {
+	if !s.Config.RecoversPanics && failed.Log.Has(deliverylog.SurvivesPanics) && passesUnder(EndsAtPanic) {
 		note.Add(r, note.PanicEnds, "This needs a process that survives a panic.")
 	}
 	if s.Config.OneInstance || failed.runsAlone == 0 {
@@ -43,28 +43,28 @@ func hasOnlyRivals(failed *Outcome) bool {
 	if needsLuck || p.SharesProcess() {
 		return false
 	}
-	hasOddKey := failed.Log.Has(model.ReusedKey) || failed.Log.Has(model.UnusualKey)
+	hasOddKey := failed.Log.Has(deliverylog.ReusedKey) || failed.Log.Has(deliverylog.UnusualKey)
 	faults := withoutRace(checker.CausesIn(failed.Log))
 	return len(faults) == 0 && !hasOddKey
 }
 
 // offerServiceFacts adds the line of each fact that rules a finding out.
-func (s *Series) offerServiceFacts(f *finding, l *model.DeliveryLog) {
+func (s *Series) offerServiceFacts(f *finding, l *deliverylog.Log) {
 	offer := func(needs, line string) {
 		f.Needs = strings.TrimSpace(f.Needs + " " + needs)
 		f.Lines = append(slices.Clip(f.Lines), line)
 	}
-	has := func(what model.DeliveryStep, detail string) bool {
-		return slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.What == what && e.Detail == detail })
+	has := func(what deliverylog.Step, detail string) bool {
+		return slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool { return e.What == what && e.Detail == detail })
 	}
-	if has(model.Delivered, model.InSameProcess) && !s.Config.SharedHandler {
+	if has(deliverylog.Delivered, deliverylog.InSameProcess) && !s.Config.SharedHandler {
 		offer("This needs two deliveries at once in one process.", "scenarios.OneAtATime()")
 	}
-	if has(model.ReusedKey, string(config.OtherUser)) && !slices.Contains(s.Config.KeptApart, config.OtherUser) {
+	if has(deliverylog.ReusedKey, string(config.OtherUser)) && !slices.Contains(s.Config.KeptApart, config.OtherUser) {
 		offer("This needs two users. They differ in the header Authorization: if your code reads the user elsewhere, "+
 			"copy it there in an edit function of scenarios.Middleware.", "scenarios.OneUser()")
 	}
-	if l.Has(model.UnusualKey) {
+	if l.Has(deliverylog.UnusualKey) {
 		offer("This needs a caller who chooses such keys.", `scenarios.IDs(func(n int64) string { return fmt.Sprint("key-", n) })`)
 	}
 	for _, needs := range note.Texts(&f.report, note.PanicEnds) {

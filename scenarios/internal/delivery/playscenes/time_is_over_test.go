@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
@@ -24,7 +25,7 @@ func TestLostEffectCountsWhenTimeIsOver(t *testing.T) {
 	for id, counts := range map[model.InvariantID]bool{model.NoLostEffect: true, model.EveryMessageEnds: false} {
 		s := &Series{Player: outOfTime{}, Config: &config.Config{}}
 		s.Begin()
-		found := []Outcome{{Log: &model.DeliveryLog{}, Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: id}}}}}
+		found := []Outcome{{Log: &deliverylog.Log{}, Report: checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: id}}}}}
 		failed, err := s.firstConfirmed(ctx, found)
 		if (failed != nil) != counts || (err == nil) != counts {
 			t.Errorf("%s: counts %v, %v, want %v", id, failed != nil, err, counts)

@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // TitleOf completes "When …" for a plan that did not go as its title says. It names the faults that the log has.
-func TitleOf(l *model.DeliveryLog) string {
+func TitleOf(l *deliverylog.Log) string {
 	words := wordsOfFaults()
 	var parts []string
-	if slices.ContainsFunc(l.Events, func(e model.DeliveryEvent) bool { return e.Message >= SmallBacklog }) {
+	if slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool { return e.Message >= SmallBacklog }) {
 		parts = []string{"many messages waited"}
 	}
 	for _, e := range l.Events {
-		if part := words[e.What]; part != "" && e.Detail != model.EndOfTest {
+		if part := words[e.What]; part != "" && e.Detail != deliverylog.EndOfTest {
 			parts = AppendNew(parts, part)
 		}
 	}
@@ -32,29 +32,29 @@ func JoinTitle(parts []string) string {
 	return strings.Join(parts[:last], ", ") + " and " + parts[last]
 }
 
-func wordsOfFaults() map[model.DeliveryStep]string {
-	return map[model.DeliveryStep]string{
-		model.WorkerCrashed:   "a process crashed",
-		model.ContextEnded:    "a process was asked to end",
-		model.LostRequest:     "a request was lost",
-		model.LostReply:       "a reply was lost",
-		model.LostLastReply:   "a reply was lost",
-		model.LateRequest:     "a request was slow",
-		model.StandsBefore:    "an effect was slow",
-		model.StandsAfter:     "an effect was slow",
-		model.EffectFails:     "an effect failed",
-		model.EffectPanics:    "an effect panicked",
-		model.NeverWorks:      "a message was bad",
-		model.ServerError:     "the server returned an error",
-		model.NetworkBroken:   "the network broke",
-		model.ServerCrashed:   "the server crashed",
-		model.SessionOver:     "the broker gave up on a consumer",
-		model.RefusedCommit:   "an acknowledgement failed",
-		model.UnseenCommit:    "the reply to an acknowledgement was lost",
-		model.OffsetsReset:    "the consumers were reset to an earlier message",
-		model.BrokerDisturbed: "the broker had a fault",
-		model.PublishHeld:     "a publish was slow",
-		model.PublishRefused:  "the broker refused a publish",
-		model.PublishUnseen:   "the ack of a publish was lost",
+func wordsOfFaults() map[deliverylog.Step]string {
+	return map[deliverylog.Step]string{
+		deliverylog.WorkerCrashed:   "a process crashed",
+		deliverylog.ContextEnded:    "a process was asked to end",
+		deliverylog.LostRequest:     "a request was lost",
+		deliverylog.LostReply:       "a reply was lost",
+		deliverylog.LostLastReply:   "a reply was lost",
+		deliverylog.LateRequest:     "a request was slow",
+		deliverylog.StandsBefore:    "an effect was slow",
+		deliverylog.StandsAfter:     "an effect was slow",
+		deliverylog.EffectFails:     "an effect failed",
+		deliverylog.EffectPanics:    "an effect panicked",
+		deliverylog.NeverWorks:      "a message was bad",
+		deliverylog.ServerError:     "the server returned an error",
+		deliverylog.NetworkBroken:   "the network broke",
+		deliverylog.ServerCrashed:   "the server crashed",
+		deliverylog.SessionOver:     "the broker gave up on a consumer",
+		deliverylog.RefusedCommit:   "an acknowledgement failed",
+		deliverylog.UnseenCommit:    "the reply to an acknowledgement was lost",
+		deliverylog.OffsetsReset:    "the consumers were reset to an earlier message",
+		deliverylog.BrokerDisturbed: "the broker had a fault",
+		deliverylog.PublishHeld:     "a publish was slow",
+		deliverylog.PublishRefused:  "the broker refused a publish",
+		deliverylog.PublishUnseen:   "the ack of a publish was lost",
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
@@ -137,7 +138,7 @@ func (s *Series) count(o *Outcome) {
 	for _, e := range o.Log.Events {
 		switch {
 		case e.Message == 0:
-		case e.What == model.Retried:
+		case e.What == deliverylog.Retried:
 			counts.Faults--
 		case e.What.IsFault():
 			counts.Faults++
@@ -237,12 +238,12 @@ func (o *Outcome) whyNoLines() string {
 	if !o.hasAskedForLines || o.OfProcesses {
 		return ""
 	}
-	hasLine := func(e model.DeliveryEvent) bool { return e.Source != "" }
-	isRequestWithLine := func(e model.DeliveryEvent) bool { return e.What == model.Statement && hasLine(e) }
+	hasLine := func(e deliverylog.Event) bool { return e.Source != "" }
+	isRequestWithLine := func(e deliverylog.Event) bool { return e.What == deliverylog.Statement && hasLine(e) }
 	switch {
 	case slices.ContainsFunc(o.Log.Events, isRequestWithLine):
 		return ""
-	case o.Log.Has(model.Statement):
+	case o.Log.Has(deliverylog.Statement):
 		return linesAreHidden
 	case o.HasAdapter && !slices.ContainsFunc(o.Log.Events, hasLine):
 		return onlyAdapter

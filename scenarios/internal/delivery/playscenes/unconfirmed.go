@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 )
@@ -39,7 +39,7 @@ func (s *Series) giveUpOn(o *Outcome) {
 // giveUpOnWithdrawn is [Series.giveUpOn] for the violations that a report has taken back without knowing their cause.
 func (s *Series) giveUpOnWithdrawn(r *checker.Report) {
 	for _, w := range r.Withdrawn {
-		l, err := model.ParseDeliveryLog(w.History)
+		l, err := deliverylog.Parse(w.History)
 		if w.IsSettled || err != nil {
 			continue
 		}

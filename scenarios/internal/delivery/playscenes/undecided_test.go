@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -52,7 +53,7 @@ func TestOnlyPassingControlClearsPostponedHarm(t *testing.T) {
 func TestDoubtfulSearchOfReplayConfirmsNoFix(t *testing.T) {
 	held := &plan.Plan{Steps: []plan.Step{{Held: 2}}}
 	passed := &Outcome{
-		Log:           &model.DeliveryLog{Events: []model.DeliveryEvent{{What: model.Statement}}},
+		Log:           &deliverylog.Log{Events: []deliverylog.Event{{What: deliverylog.Statement}}},
 		MissedRequest: true,
 	}
 	for _, isDoubtful := range []bool{false, true} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
@@ -61,7 +62,7 @@ func (s *Series) startConfirmingPostponed(ctx context.Context) {
 
 // needsRerun is false for a faithful run. But the first finding of a test has to be beyond the influence of other plans.
 func (s *Series) needsRerun(o *Outcome) bool {
-	needsHeartbeat := o.Log.Has(model.RenewsClaims) // which the other plans may have delayed
+	needsHeartbeat := o.Log.Has(deliverylog.RenewsClaims) // which the other plans may have delayed
 	isFirstInDoubt := o.MayBeDisturbed && !s.isGoingOn
 	return !o.isFaithful || needsHeartbeat || isFirstInDoubt
 }
@@ -130,7 +131,7 @@ func (suspectedTimeout) Error() string { return "playscenes: a timeout is being 
 func (s *Series) runPastSuspicion(ctx context.Context, stuck suspectedTimeout, found func(checker.Report)) (r checker.Report, isRed bool) {
 	s.postpone(stuck.Outcome)
 	ending := s.playRest(ctx)
-	if stuck.Log.Has(model.JobOverdue) && !stuck.fails(ctx) { // the queue is slow, so no plan so far has waited long enough
+	if stuck.Log.Has(deliverylog.JobOverdue) && !stuck.fails(ctx) { // the queue is slow, so no plan so far has waited long enough
 		s.removeFindings(func(f finding) bool { return f.postponed != nil && !f.postponed.IsProof() })
 		_, _ = s.PlayPatiently(ctx, stuck.Outcome) // the player learns that; the scene runs again, and reports any error
 	}

@@ -9,15 +9,16 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
 // loss is a message that was acknowledged without its effect.
-func loss(beyond string, facts ...model.DeliveryStep) *Outcome {
-	l := &model.DeliveryLog{Scene: "it came", Lease: time.Second}
-	for _, step := range append([]model.DeliveryStep{model.Delivered, model.Acknowledged}, facts...) {
-		l.Events = append(l.Events, model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1, What: step})
+func loss(beyond string, facts ...deliverylog.Step) *Outcome {
+	l := &deliverylog.Log{Scene: "it came", Lease: time.Second}
+	for _, step := range append([]deliverylog.Step{deliverylog.Delivered, deliverylog.Acknowledged}, facts...) {
+		l.Events = append(l.Events, deliverylog.Event{Message: 1, Delivery: 1, Worker: 1, What: step})
 	}
 	one := Named("handler", 1, l.Scene, "w1 deliver k1")
 	one.Beyond = beyond
@@ -27,10 +28,10 @@ func loss(beyond string, facts ...model.DeliveryStep) *Outcome {
 func TestWithdrawnLossKeepsItsSteps(t *testing.T) {
 	for name, o := range map[string]*Outcome{
 		"beyond the promise": loss("Declare it"),
-		"partial":            loss("", model.DataAged).AddFact(model.TimeUnmoved, "a day"),
+		"partial":            loss("", deliverylog.DataAged).AddFact(deliverylog.TimeUnmoved, "a day"),
 		"inconclusive":       loss("").inconclusive("Maybe"),
-		"unreadable server":  loss("", model.ServerDataUnseen),
-		"lossy server":       loss("", model.ServerLostData),
+		"unreadable server":  loss("", deliverylog.ServerDataUnseen),
+		"lossy server":       loss("", deliverylog.ServerLostData),
 	} {
 		s := &Series{Config: &config.Config{}}
 		s.Begin()
@@ -94,7 +95,7 @@ func TestProvedViolationOfScheduleNeverVanishes(t *testing.T) {
 	} {
 		s := &Series{Player: c.again, Config: &config.Config{}, examined: Parallel}
 		s.Begin()
-		o := loss("", model.RenewsClaims)
+		o := loss("", deliverylog.RenewsClaims)
 		o.Shortcuts = Parallel.If(c.beside)
 		failed, _ := s.judgeSchedule(t.Context(), o)
 		if (failed == nil || failed.Report.Verdict == checker.Pass) && len(s.pass().Doubts) == 0 {

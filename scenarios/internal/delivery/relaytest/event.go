@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -103,7 +103,7 @@ func (x *execution) findDeadLetters(ctx context.Context) {
 		if len(dead) > 0 {
 			x.Mu.Lock()
 			e.isDeadLetter = true
-			x.Add(model.DeliveryEvent{Message: e.number, What: model.MessageAside})
+			x.Add(deliverylog.Event{Message: e.number, What: deliverylog.MessageAside})
 			x.Mu.Unlock()
 		}
 	}
@@ -120,14 +120,14 @@ func (x *execution) notePublished() {
 		in := partition{p.Topic, p.Partition}
 		events := x.eventsIn(contentOf(p))
 		for _, e := range events {
-			x.Add(model.DeliveryEvent{Message: e.number, What: model.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
+			x.Add(deliverylog.Event{Message: e.number, What: deliverylog.EndsPublished, Partition: p.Partition, Offset: next[in], Detail: p.Topic})
 		}
 		next[in]++
 		if len(events) != 1 {
 			continue // the id of a batch belongs to no event
 		}
 		for _, id := range idsOf(p) {
-			x.Add(model.DeliveryEvent{Message: events[0].number, What: model.PublishedAs, Detail: id})
+			x.Add(deliverylog.Event{Message: events[0].number, What: deliverylog.PublishedAs, Detail: id})
 		}
 	}
 }

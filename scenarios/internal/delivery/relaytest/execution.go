@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
@@ -73,7 +73,7 @@ func (s *suite) playIn(ctx context.Context, scene playscenes.Scene, lane *rig.La
 	if x.hasClockStep() && s.Config.Loop.Outlasts == 0 {
 		x.scene.Beyond = beyondOutlasts
 	}
-	x.Log(model.DeliveryEvent{What: model.RelayTested})
+	x.Log(deliverylog.Event{What: deliverylog.RelayTested})
 	for _, k := range x.Plan.Keys {
 		x.newEvent(k.Consumer)
 	}
@@ -132,13 +132,13 @@ func (x *execution) takeSteps(ctx context.Context, wait lastWait) error {
 func (x *execution) conclude() (missed bool) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	missed = slices.ContainsFunc(x.Events, func(e model.DeliveryEvent) bool { return e.What == model.CommitUnknown })
+	missed = slices.ContainsFunc(x.Events, func(e deliverylog.Event) bool { return e.What == deliverylog.CommitUnknown })
 	x.notePublished()
 	if !x.isLearned {
 		x.requests = x.round.requests
 	}
 	if x.Config.KeepsOrder {
-		x.Add(model.DeliveryEvent{What: model.KeepsOrder})
+		x.Add(deliverylog.Event{What: deliverylog.KeepsOrder})
 	}
 	for _, e := range x.events {
 		hasUnfiredFault := slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -40,11 +40,11 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 	}
 	e, f := x.noteSent(p, content)
 	crash := func() {
-		x.Log(p.step(e, model.WorkerCrashed))
+		x.Log(p.step(e, deliverylog.WorkerCrashed))
 		p.Kill()
 	}
 	shutDown := func() {
-		x.Log(p.step(e, model.ContextEnded))
+		x.Log(p.step(e, deliverylog.ContextEnded))
 		rig.Locked(&x.Mu, func() *instance.Call { return p.Call }).Cancel()
 	}
 	switch {
@@ -55,7 +55,7 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 		x.hold(ctx, p, e)
 	case f.losesAck():
 		return false, func() {
-			x.Log(p.step(e, model.PublishUnseen))
+			x.Log(p.step(e, deliverylog.PublishUnseen))
 			if f.Fault == plan.Crash {
 				crash()
 			}
@@ -69,7 +69,7 @@ func (x *execution) atPublish(ctx context.Context, p *process, content []byte) (
 		shutDown()
 		fallthrough // a publish that the relay abandons may fail
 	default:
-		x.Log(p.step(e, model.PublishRefused))
+		x.Log(p.step(e, deliverylog.PublishRefused))
 		return true, nil
 	}
 	return p.IsDead(), nil
@@ -91,7 +91,7 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 			x.noteProgress()
 		}
 		if e.sends <= playscenes.MostLoggedAttempts {
-			x.Add(p.step(e, model.PublishSent))
+			x.Add(p.step(e, deliverylog.PublishSent))
 		}
 		for _, f := range e.faults {
 			if due != nil || x.isDown {
@@ -111,12 +111,12 @@ func (x *execution) noteSent(p *process, content []byte) (hit *event, due *fault
 func (x *execution) hold(ctx context.Context, p *process, e *event) {
 	x.Mu.Lock()
 	x.held++
-	x.Add(p.step(e, model.PublishHeld))
+	x.Add(p.step(e, deliverylog.PublishHeld))
 	x.Mu.Unlock()
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.publishTimeout() })
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.held--
-	x.Add(p.step(e, model.Continues))
+	x.Add(p.step(e, deliverylog.Continues))
 	x.noteProgress()
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -30,14 +30,14 @@ const (
 func (s *suite) longScenes() []playscenes.Scene {
 	declared := s.Config.Loop.Outlasts
 	d := cmp.Or(declared, defaultFaultDuration)
-	passes := playscenes.Any(model.TimePasses).Later(d)
+	passes := playscenes.Any(deliverylog.TimePasses).Later(d)
 	lasts := observe.Short(d)
 	scenes := []playscenes.Scene{
 		sceneOf("a writer took "+lasts+" to commit", 1, fmt.Sprintf("%swrite k2 fault=stall; write k3; catch-up; clock by=%v; finish k2", running, d)).
-			Showing(playscenes.Of(2, model.LateRequest), passes, playscenes.Of(2, model.EventCommitted)),
+			Showing(playscenes.Of(2, deliverylog.LateRequest), passes, playscenes.Of(2, deliverylog.EventCommitted)),
 		sceneOf("the broker refused all publishes for "+lasts, 1, fmt.Sprintf("%sdelivery-fault k2 fault=outage; write k2; write k3; clock by=%v; write k4", running, d)).
 			Tagged(rows.BrokerFaults).
-			Showing(playscenes.Of(2, model.PublishRefused), passes),
+			Showing(playscenes.Of(2, deliverylog.PublishRefused), passes),
 	}
 	for i := range scenes {
 		scenes[i].Demanded = declared > 0
@@ -61,7 +61,7 @@ func (x *execution) takeClockStep(ctx context.Context, d time.Duration) {
 	x.Check("let time pass", x.Pass(ctx, rig.Pause{Length: d}))
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	x.Add(model.DeliveryEvent{What: model.TimePasses, Detail: observe.Short(d)})
+	x.Add(deliverylog.Event{What: deliverylog.TimePasses, Detail: observe.Short(d)})
 	for _, e := range x.events {
 		if x.isDown || e.sinceFault.count <= 1 { // any other event is being repeated, although the broker has it
 			e.sinceFault = sendings{}
@@ -78,7 +78,7 @@ func (x *execution) refusesInOutage(ctx context.Context, p *process, content []b
 	isDown := x.isDown
 	for _, e := range x.eventsIn(content) {
 		if isDown && e.sends <= playscenes.MostLoggedAttempts {
-			x.Add(p.step(e, model.PublishRefused))
+			x.Add(p.step(e, deliverylog.PublishRefused))
 		}
 	}
 	x.Mu.Unlock()

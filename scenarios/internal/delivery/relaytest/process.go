@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -24,8 +24,8 @@ func (p *process) env() adapters.LoopEnv {
 	return adapters.LoopEnv{Env: p.Env, Client: p.Client, Message: func(value []byte) adapters.Message { return adapters.Message{Body: value} }}
 }
 
-func (p *process) step(e *event, what model.DeliveryStep) model.DeliveryEvent {
-	return model.DeliveryEvent{Message: e.number, Worker: p.Env.Worker, What: what}
+func (p *process) step(e *event, what deliverylog.Step) deliverylog.Event {
+	return deliverylog.Event{Message: e.number, Worker: p.Env.Worker, What: what}
 }
 
 // open connects a new process to the servers and the broker. It returns nil after an error.
@@ -90,7 +90,7 @@ func (x *execution) startRelay(ctx context.Context, worker int) {
 func (x *execution) logRequest(p *process, e instance.Event) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
-	if e.What == model.Statement {
+	if e.What == deliverylog.Statement {
 		if p.statements[e.Detail] {
 			x.SkipStatement(e.Stop)
 			return
@@ -100,5 +100,5 @@ func (x *execution) logRequest(p *process, e instance.Event) {
 			x.lastError = e.Detail
 		}
 	}
-	x.AddStop(model.DeliveryEvent{Worker: p.Env.Worker}, e)
+	x.AddStop(deliverylog.Event{Worker: p.Env.Worker}, e)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -66,7 +66,7 @@ func (x *execution) awaitEndOfRepeats(ctx context.Context) {
 		if at >= 0 {
 			x.scene.Beyond = "" // no short interval of the test explains that
 			x.repeatInterval.CompareAndSwap(0, int64(x.events[at].sinceFault.longestGap))
-			x.Add(model.DeliveryEvent{Message: x.events[at].number, What: model.PublishedOnAndOn, Detail: x.recoveryTime().String()})
+			x.Add(deliverylog.Event{Message: x.events[at].number, What: deliverylog.PublishedOnAndOn, Detail: x.recoveryTime().String()})
 		}
 		return at >= 0 || !slices.ContainsFunc(x.events, x.isRepeated)
 	})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -138,7 +138,7 @@ func sweep(steps string, places []playscenes.Place) []playscenes.Scene {
 		Skips:         func(f rows.Fault, _ playscenes.Place) bool { return f.Then != 0 || f.Name == plan.EffectRequestLost },
 		Scene: func(title, words string, f rows.Fault, at playscenes.Place) playscenes.Scene {
 			return sceneOf(inWordsOfRelay(title), 1, steps+words+playscenes.WordsOf(f.At)).
-				Showing(playscenes.Any(model.PublishSent), playscenes.Any(instance.Traces(f.Name)...)).Needing(at.Need)
+				Showing(playscenes.Any(deliverylog.PublishSent), playscenes.Any(instance.Traces(f.Name)...)).Needing(at.Need)
 		},
 	}.Scenes()
 }

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -30,7 +31,7 @@ func sceneOf(title string, relays int, steps string) playscenes.Scene {
 	for _, step := range scene.Plan.Steps {
 		if step.Verb == plan.WriteStep && step.Fault == plan.Stall {
 			scene.Plan.Keys[step.Key-1].Consumer = "another customer"
-			scene = scene.Unless("the writers wait for each other's lock", playscenes.Of(step.Key+1, model.WaitsForLock))
+			scene = scene.Unless("the writers wait for each other's lock", playscenes.Of(step.Key+1, deliverylog.WaitsForLock))
 		}
 	}
 	return scene
@@ -44,32 +45,32 @@ func (s *suite) FirstScenes() []playscenes.Scene {
 // Scenes implements [playscenes.Player]. They are one batch, so that their waits overlap. Most violations of the first ones need none.
 func (s *suite) Scenes() [][]playscenes.Scene {
 	of := playscenes.Of
-	crash := playscenes.Any(model.WorkerCrashed)
-	commits := func(event int) playscenes.Moment { return of(event, model.EventCommitted) }
-	isHeld := func(event int) playscenes.Moment { return of(event, model.PublishHeld) }
-	goesOn := func(event int) playscenes.Moment { return of(event, model.Continues) }
-	isSlow := of(2, model.LateRequest)
+	crash := playscenes.Any(deliverylog.WorkerCrashed)
+	commits := func(event int) playscenes.Moment { return of(event, deliverylog.EventCommitted) }
+	isHeld := func(event int) playscenes.Moment { return of(event, deliverylog.PublishHeld) }
+	goesOn := func(event int) playscenes.Moment { return of(event, deliverylog.Continues) }
+	isSlow := of(2, deliverylog.LateRequest)
 	first := []playscenes.Scene{
-		sceneOf("the commit of a writer failed", 1, running+"write k2 fault=server-error").Showing(of(2, model.ServerError)).Needing(playscenes.Required),
-		sceneOf("a writer was slow, and crashed before its commit", 1, overtake+" fault=crash").Showing(isSlow, of(2, model.WorkerCrashed)),
-		sceneOf("several events waited for the relay", 1, backlog).Showing(commits(3), playscenes.Any(model.LoopStarted)),
+		sceneOf("the commit of a writer failed", 1, running+"write k2 fault=server-error").Showing(of(2, deliverylog.ServerError)).Needing(playscenes.Required),
+		sceneOf("a writer was slow, and crashed before its commit", 1, overtake+" fault=crash").Showing(isSlow, of(2, deliverylog.WorkerCrashed)),
+		sceneOf("several events waited for the relay", 1, backlog).Showing(commits(3), playscenes.Any(deliverylog.LoopStarted)),
 		sceneOf("the relay crashed right after its first publish", 1, "write k1; delivery-fault k1 fault=crash point=after-effect").
-			Tagged(rows.Crashes).Showing(of(1, model.PublishUnseen), crash),
+			Tagged(rows.Crashes).Showing(of(1, deliverylog.PublishUnseen), crash),
 		sceneOf("one of two relays was slow", 2, running+"delivery-fault k2 fault=stall; write k2; catch-up; write k3").
 			Tagged(rows.Stalls).Showing(isHeld(2), goesOn(2)),
 	}
 	second := []playscenes.Scene{
 		sceneOf("two writers committed out of order", 1, overtake).Tagged(rows.LateCommits).Showing(isSlow, commits(3), commits(2)),
-		sceneOf("a writer crashed right after its commit", 1, running+"write k2 fault=crash point=after-commit").Showing(commits(2), of(2, model.WorkerCrashed)),
+		sceneOf("a writer crashed right after its commit", 1, running+"write k2 fault=crash point=after-commit").Showing(commits(2), of(2, deliverylog.WorkerCrashed)),
 		sceneOf("the broker refused a publish", 1, atSecond+"publish-refused").
-			Tagged(rows.BrokerFaults).Showing(of(2, model.PublishRefused)).Needing(playscenes.Required),
+			Tagged(rows.BrokerFaults).Showing(of(2, deliverylog.PublishRefused)).Needing(playscenes.Required),
 		sceneOf("the ack of a publish was lost", 1, atSecond+"ack-lost").
-			Tagged(rows.LostReplies).Showing(of(2, model.PublishUnseen)).Needing(playscenes.Required),
+			Tagged(rows.LostReplies).Showing(of(2, deliverylog.PublishUnseen)).Needing(playscenes.Required),
 		sceneOf("an event was committed during a slow publish", 1, "delivery-fault k1 fault=stall; "+running+"write k2").Showing(isHeld(1), commits(2), goesOn(1)).
 			Needing(playscenes.Wanted),
 		sceneOf("a slow writer committed while a later event was published", 1, overtake+"; delivery-fault k3 fault=stall").Showing(isHeld(3), commits(2), goesOn(3)),
 		sceneOf("the broker refused the last event three times", 1, "write k1; delivery-fault k1 fault=publish-refused rounds=3").
-			Tagged(rows.BrokerFaults).Showing(of(1, model.PublishRefused).Times(3)...),
+			Tagged(rows.BrokerFaults).Showing(of(1, deliverylog.PublishRefused).Times(3)...),
 		sceneOf("one of two relays crashed", 2, atSecond+"crash point=after-effect").Showing(crash),
 	}
 	return [][]playscenes.Scene{slices.Concat(first, second, s.atPlaces(), s.longScenes(), []playscenes.Scene{slowBatchScene()})}
@@ -82,7 +83,7 @@ func slowBatchScene() playscenes.Scene {
 	for k := range events {
 		steps += fmt.Sprintf("; delivery-fault k%d fault=stall", k+1)
 	}
-	scene := sceneOf("two relays had a backlog, and each publish was slow", 2, steps).Tagged(rows.Stalls).Showing(playscenes.Any(model.PublishHeld))
+	scene := sceneOf("two relays had a backlog, and each publish was slow", 2, steps).Tagged(rows.Stalls).Showing(playscenes.Any(deliverylog.PublishHeld))
 	scene.NeedsOneFault = true
 	return scene
 }

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -23,7 +23,7 @@ func TestDrawingNeverPanics(t *testing.T) {
 
 func TestEachSceneNamesItsSituation(t *testing.T) {
 	for _, one := range slices.Concat((&suite{Rig: &rig.Rig{Config: &config.Config{}}}).Scenes()...) {
-		if one.IsShownBy(&model.DeliveryLog{}) {
+		if one.IsShownBy(&deliverylog.Log{}) {
 			t.Errorf("an empty log shows the scene %q", one.Title)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -125,7 +125,7 @@ func (x *execution) restart(ctx context.Context) {
 	x.Mu.Lock()
 	x.faultsDisabled = true
 	for _, e := range x.overdueEvents() {
-		x.Add(model.DeliveryEvent{Message: e.number, What: model.LoopStalled, Detail: x.recoveryTime().String()})
+		x.Add(deliverylog.Event{Message: e.number, What: deliverylog.LoopStalled, Detail: x.recoveryTime().String()})
 	}
 	x.Mu.Unlock()
 	for _, p := range x.relays() {

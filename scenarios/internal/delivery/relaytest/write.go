@@ -7,7 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -75,13 +75,13 @@ func (x *execution) write(ctx context.Context, e *event, step plan.Step) {
 	w := &writing{execution: x, writer: by, event: e, step: step, openSessions: map[uint32]bool{}}
 	script := instance.Script{Decide: w.decide, Log: w.log, Returned: w.returned}
 	x.Mu.Lock()
-	x.Go(ctx, by.Program, w.deliveryEvent(model.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
+	x.Go(ctx, by.Program, w.deliveryEvent(deliverylog.Delivered, e.key), script, func(ctx context.Context) error { return by.write(ctx, e.Event) })
 	e.call = by.Call
 	x.Mu.Unlock()
 	x.settle(ctx, e)
 }
 
-func (w *writing) deliveryEvent(what model.DeliveryStep, detail string) model.DeliveryEvent {
+func (w *writing) deliveryEvent(what deliverylog.Step, detail string) deliverylog.Event {
 	e := w.writer.step(w.event, what)
 	e.Delivery, e.Detail = 1, detail
 	return e
@@ -114,7 +114,7 @@ func (w *writing) decide(s *instance.Stop) plan.Fault {
 
 func (w *writing) log(e instance.Event) {
 	if w.note(e) && w.step.Point == plan.AfterCommit {
-		w.execution.Log(w.deliveryEvent(model.WorkerCrashed, ""))
+		w.execution.Log(w.deliveryEvent(deliverylog.WorkerCrashed, ""))
 		w.writer.Kill()
 	}
 }
@@ -125,7 +125,7 @@ func (w *writing) note(e instance.Event) bool {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.AddStop(w.deliveryEvent("", ""), e)
-	if e.What != model.Statement {
+	if e.What != deliverylog.Statement {
 		return false
 	}
 	reply := e.Stop.Reply
@@ -139,14 +139,14 @@ func (w *writing) note(e instance.Event) bool {
 	case e.Stop != w.commit || !succeeded || reply.InTransaction:
 		return false
 	case reply.Lost && x.hasClockStep():
-		x.Add(w.deliveryEvent(model.CommitUnknown, ""))
+		x.Add(w.deliveryEvent(deliverylog.CommitUnknown, ""))
 		return false
 	case reply.Lost:
 		x.Failure = x.Errorf("your writer did not wait for the reply to its commit, so the kit cannot tell whether the event exists; give it a longer timeout in the test")
 		return false
 	}
 	w.event.committedAt = time.Now()
-	x.Add(w.deliveryEvent(model.EventCommitted, ""))
+	x.Add(w.deliveryEvent(deliverylog.EventCommitted, ""))
 	x.noteProgress()
 	return true
 }
@@ -154,9 +154,9 @@ func (w *writing) note(e instance.Event) bool {
 func (w *writing) returned(err error) {
 	x := w.execution
 	if err != nil {
-		x.Log(w.deliveryEvent(model.HandlerError, err.Error()))
+		x.Log(w.deliveryEvent(deliverylog.HandlerError, err.Error()))
 	} else {
-		x.Log(w.deliveryEvent(model.Acknowledged, ""))
+		x.Log(w.deliveryEvent(deliverylog.Acknowledged, ""))
 	}
 	switch {
 	case x.isLearned:

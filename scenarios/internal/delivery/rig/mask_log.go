@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
@@ -12,10 +12,10 @@ import (
 // may still write to the original.
 //
 // Details that differed still differ afterwards, because a judge tells effects, keys and topics apart by them.
-func forLog(events []model.DeliveryEvent) []model.DeliveryEvent {
-	events = slices.SortedStableFunc(slices.Values(events), func(a, b model.DeliveryEvent) int { return int(a.At - b.At) })
+func forLog(events []deliverylog.Event) []deliverylog.Event {
+	events = slices.SortedStableFunc(slices.Values(events), func(a, b deliverylog.Event) int { return int(a.At - b.At) })
 	shown := map[string]string{}
-	for _, word := range []string{"", model.AsCheck, model.InSameProcess, model.UnderNewID, model.EndOfTest} {
+	for _, word := range []string{"", deliverylog.AsCheck, deliverylog.InSameProcess, deliverylog.UnderNewID, deliverylog.EndOfTest} {
 		shown[word] = word
 	}
 	alike := map[string]int{} // by masked detail
@@ -24,7 +24,7 @@ func forLog(events []model.DeliveryEvent) []model.DeliveryEvent {
 		text, seen := shown[e.Detail]
 		if !seen {
 			text = e.Detail
-			if e.What != model.WordsOfBroker {
+			if e.What != deliverylog.WordsOfBroker {
 				text = secrets.Hide(e.Detail)
 			}
 			alike[text]++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -19,7 +20,7 @@ import (
 // The probes of an entry.
 type (
 	// ClaimProbe crashes a worker before its effect, lets time pass, and reports whether another worker handles the message.
-	ClaimProbe func(after time.Duration) (ends bool, l *model.DeliveryLog, err error)
+	ClaimProbe func(after time.Duration) (ends bool, l *deliverylog.Log, err error)
 	// WindowProbe delivers a message, lets time pass, and delivers it again.
 	WindowProbe func(after time.Duration) (*playscenes.Outcome, error)
 )
@@ -43,9 +44,9 @@ const probeTries = 3
 
 // Ends reports whether a crashed worker's claim ends within this time. With [Unmeasured] it returns what the last probe saw.
 func (probe ClaimProbe) Ends(after time.Duration) (ends bool, err error) {
-	situation := playscenes.Scene{}.Showing(playscenes.Any(model.WorkerCrashed), playscenes.Any(model.TimePasses).Later(after))
+	situation := playscenes.Scene{}.Showing(playscenes.Any(deliverylog.WorkerCrashed), playscenes.Any(deliverylog.TimePasses).Later(after))
 	for range probeTries {
-		var l *model.DeliveryLog
+		var l *deliverylog.Log
 		if ends, l, err = probe(after); err != nil || situation.IsShownBy(l) {
 			return ends, err
 		}
@@ -98,7 +99,7 @@ func (probe WindowProbe) Forgets(after time.Duration) (bool, error) {
 			return o.Report.Counts.Unavoidable > 0 || o.Forgot, nil
 		case o.Report.Reasons[0].Invariant == model.AtMostOneEffect:
 			return true, nil
-		case o.IsProof() && o.Log.Has(model.OfKind): // a forgotten event undoes newer ones
+		case o.IsProof() && o.Log.Has(deliverylog.OfKind): // a forgotten event undoes newer ones
 			return true, nil
 		default: // it has waited for long
 			return false, Unmeasured(fmt.Sprintf("a message was %s on data that was %s older", o.Report.Reasons[0].Wrong, observe.Short(after)))

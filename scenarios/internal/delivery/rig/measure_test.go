@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -26,17 +27,17 @@ func told(r *Rig) string {
 
 func TestLeaseIsToldOnlyWithItsWitness(t *testing.T) {
 	for name, c := range map[string]struct {
-		first  model.DeliveryStep
+		first  deliverylog.Step
 		passes func(asked time.Duration) time.Duration
 		want   string
 	}{
-		"a crash, and time passes": {model.WorkerCrashed, func(d time.Duration) time.Duration { return d }, "lease: 5m"},
-		"no crash":                 {model.Acknowledged, func(d time.Duration) time.Duration { return d }, ""},
-		"too little time":          {model.WorkerCrashed, func(d time.Duration) time.Duration { return d / 2 }, ""},
+		"a crash, and time passes": {deliverylog.WorkerCrashed, func(d time.Duration) time.Duration { return d }, "lease: 5m"},
+		"no crash":                 {deliverylog.Acknowledged, func(d time.Duration) time.Duration { return d }, ""},
+		"too little time":          {deliverylog.WorkerCrashed, func(d time.Duration) time.Duration { return d / 2 }, ""},
 	} {
 		r := newRig()
-		_, err := r.MeasureLease(func(after time.Duration) (bool, *model.DeliveryLog, error) {
-			return after > 5*time.Minute, &model.DeliveryLog{Events: []model.DeliveryEvent{{What: c.first}, {What: model.TimePasses, At: c.passes(after)}}}, nil
+		_, err := r.MeasureLease(func(after time.Duration) (bool, *deliverylog.Log, error) {
+			return after > 5*time.Minute, &deliverylog.Log{Events: []deliverylog.Event{{What: c.first}, {What: deliverylog.TimePasses, At: c.passes(after)}}}, nil
 		}, time.Second)
 		_, isUnknown := errors.AsType[Unmeasured](err)
 		if got := strings.Join(r.soFar.Observed, "; "); got != c.want || isUnknown != (c.want == "") {
@@ -70,9 +71,9 @@ func TestWindowIsToldOnlyWithItsWitness(t *testing.T) {
 
 func TestSecondRigChecksTheLeaseWithOneProbe(t *testing.T) {
 	measure := func(r *Rig, lease time.Duration) (found observe.Span, probes int) {
-		found, err := r.MeasureLease(func(after time.Duration) (bool, *model.DeliveryLog, error) {
+		found, err := r.MeasureLease(func(after time.Duration) (bool, *deliverylog.Log, error) {
 			probes++
-			return after > lease, &model.DeliveryLog{Events: []model.DeliveryEvent{{What: model.WorkerCrashed}, {What: model.TimePasses, At: after}}}, nil
+			return after > lease, &deliverylog.Log{Events: []deliverylog.Event{{What: deliverylog.WorkerCrashed}, {What: deliverylog.TimePasses, At: after}}}, nil
 		}, 0)
 		if err != nil {
 			t.Fatal(err)

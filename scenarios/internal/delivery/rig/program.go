@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -79,7 +79,7 @@ func (s *Supervisor[P]) Connect(ctx context.Context, worker int, hooks adapters.
 }
 
 // Go runs the team's code in a program, and logs its first step. The caller holds [Run.Mu].
-func (s *Supervisor[P]) Go(ctx context.Context, p *Program, first model.DeliveryEvent, script instance.Script, do func(context.Context) error) {
+func (s *Supervisor[P]) Go(ctx context.Context, p *Program, first deliverylog.Event, script instance.Script, do func(context.Context) error) {
 	code := &s.run.rig.code
 	s.run.Add(first)
 	code.Add(1)
@@ -112,7 +112,7 @@ func (s *Supervisor[P]) Supervise(ctx context.Context, process P, service Servic
 			p.Client.Cut(ctx)
 			s.startAgain(ctx, p, service.Restart)
 		}
-		started := model.DeliveryEvent{Worker: p.Env.Worker, What: model.LoopStarted}
+		started := deliverylog.Event{Worker: p.Env.Worker, What: deliverylog.LoopStarted}
 		s.Go(ctx, p, started, script, func(ctx context.Context) error { return r.rig.Loop.Run(ctx, service.Env) })
 	}
 	r.Mu.Unlock()
@@ -131,7 +131,7 @@ func (s *Supervisor[P]) returned(ctx context.Context, p *Program, err error, tel
 	}
 	s.run.Mu.Lock()
 	defer s.run.Mu.Unlock()
-	e := model.DeliveryEvent{Worker: p.Env.Worker, What: model.LoopReturned}
+	e := deliverylog.Event{Worker: p.Env.Worker, What: deliverylog.LoopReturned}
 	tell(err)
 	if err != nil && !p.Asked {
 		e.Detail = err.Error()
@@ -165,7 +165,7 @@ func (s *Supervisor[P]) stopRestarts() {
 }
 
 // Dismiss returns the programs that run, and starts no other one. The log says what happens to them next.
-func (s *Supervisor[P]) Dismiss(what model.DeliveryStep) []P {
+func (s *Supervisor[P]) Dismiss(what deliverylog.Step) []P {
 	s.stopRestarts()
 	s.run.Mu.Lock()
 	defer s.run.Mu.Unlock()
@@ -173,7 +173,7 @@ func (s *Supervisor[P]) Dismiss(what model.DeliveryStep) []P {
 	for _, process := range running {
 		p := process.program()
 		p.Asked = true
-		s.run.Add(model.DeliveryEvent{Worker: p.Env.Worker, What: what, Detail: model.EndOfTest})
+		s.run.Add(deliverylog.Event{Worker: p.Env.Worker, What: what, Detail: deliverylog.EndOfTest})
 	}
 	return running
 }

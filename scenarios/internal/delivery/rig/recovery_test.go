@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -43,7 +43,7 @@ func (p *silentRelay) PlayIn(ctx context.Context, scene playscenes.Scene, _ *Lan
 }
 
 func (p *silentRelay) play(ctx context.Context, scene playscenes.Scene, kind string, losesEvent bool) (*playscenes.Outcome, error) {
-	o := &playscenes.Outcome{Scene: scene, Log: &model.DeliveryLog{Scene: kind}, Report: checker.Report{Verdict: checker.Pass}}
+	o := &playscenes.Outcome{Scene: scene, Log: &deliverylog.Log{Scene: kind}, Report: checker.Report{Verdict: checker.Pass}}
 	if !losesEvent {
 		return o, nil
 	}
@@ -55,7 +55,7 @@ func (p *silentRelay) play(ctx context.Context, scene playscenes.Scene, kind str
 		}
 	}
 	o.Report.Verdict = checker.Violated
-	o.Log.Events = []model.DeliveryEvent{{What: model.LoopStalled}}
+	o.Log.Events = []deliverylog.Event{{What: deliverylog.LoopStalled}}
 	return o, nil
 }
 

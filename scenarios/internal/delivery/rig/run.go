@@ -13,7 +13,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
@@ -37,7 +37,7 @@ type Run struct {
 	// Aims are filled in before the plan is judged.
 	Aims []Aim
 	// OnEvent sees each event of [Run.Add], under Mu; nil: nothing does.
-	OnEvent func(*model.DeliveryEvent)
+	OnEvent func(*deliverylog.Event)
 
 	rig          *Rig
 	ruledOut     atomic.Pointer[string]
@@ -45,7 +45,7 @@ type Run struct {
 
 	// Mu guards the rest, and the entry's own state of the plan.
 	Mu      sync.Mutex
-	Events  []model.DeliveryEvent
+	Events  []deliverylog.Event
 	Failure error // of the kit or the harness; it ends the plan
 	Misuse  error // of the kit by the code under test
 
@@ -98,7 +98,7 @@ func (r *Run) Now() time.Duration {
 }
 
 // Add appends an event. Without a time it happens now. The caller holds Mu.
-func (r *Run) Add(e model.DeliveryEvent) {
+func (r *Run) Add(e deliverylog.Event) {
 	e.At = cmp.Or(e.At, r.At(time.Now()))
 	r.Events = append(r.Events, e)
 	if r.OnEvent != nil {
@@ -107,17 +107,17 @@ func (r *Run) Add(e model.DeliveryEvent) {
 }
 
 // Log is [Run.Add] for a caller that does not hold Mu.
-func (r *Run) Log(e model.DeliveryEvent) {
+func (r *Run) Log(e deliverylog.Event) {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	r.Add(e)
 }
 
 // AddStop appends what package instance has seen. e says to whom it happened. The caller holds Mu.
-func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
+func (r *Run) AddStop(e deliverylog.Event, seen instance.Event) {
 	e.At = r.At(seen.At)
 	e.What, e.Detail = seen.What, seen.Detail
-	if seen.What == model.Statement && seen.Stop != nil { // a request to a provider has no stop
+	if seen.What == deliverylog.Statement && seen.Stop != nil { // a request to a provider has no stop
 		r.numbers.Describe(&e, seen.Stop)
 		r.rig.noteRequest(seen.Stop.Request)
 		r.noteReads(seen.Stop.Request.Text)
@@ -126,7 +126,7 @@ func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 		}
 	}
 	r.sent.Add(len(r.Events), sentBy(seen))
-	if seen.What == model.EffectFails && seen.Stop != nil && slices.Contains(r.rig.Occasional, seen.Stop.Name) {
+	if seen.What == deliverylog.EffectFails && seen.Stop != nil && slices.Contains(r.rig.Occasional, seen.Stop.Name) {
 		r.failures = append(r.failures, failure{seen.Stop.Name, e.Message, len(r.Events)})
 	}
 	r.Add(e)
@@ -134,7 +134,7 @@ func (r *Run) AddStop(e model.DeliveryEvent, seen instance.Event) {
 
 // sentBy returns the lines of code that the log shows for an event.
 func sentBy(e instance.Event) callsite.Sent {
-	stepsWithSource := []model.DeliveryStep{model.Statement, model.WaitsForLock, model.LateRequest, model.EffectFails, model.EffectPanics}
+	stepsWithSource := []deliverylog.Step{deliverylog.Statement, deliverylog.WaitsForLock, deliverylog.LateRequest, deliverylog.EffectFails, deliverylog.EffectPanics}
 	if e.Stop != nil && slices.Contains(stepsWithSource, e.What) {
 		return e.Stop.Sent()
 	}
@@ -209,18 +209,18 @@ func (r *Run) CrashServer(ctx context.Context) (happened bool, err error) {
 }
 
 // Recorded returns the log so far. A claim lasts at least for the lease.
-func (r *Run) Recorded(title string, lease time.Duration) *model.DeliveryLog {
+func (r *Run) Recorded(title string, lease time.Duration) *deliverylog.Log {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	for i, line := range r.Callsites.WithoutAdapter(r.sent).Lines() {
 		r.Events[i].Source = line
 	}
-	return &model.DeliveryLog{Handler: r.rig.Name, Scene: title, Seed: r.rig.Config.Seed, Lease: lease, Events: forLog(r.Events)}
+	return &deliverylog.Log{Handler: r.rig.Name, Scene: title, Seed: r.rig.Config.Seed, Lease: lease, Events: forLog(r.Events)}
 }
 
-func (r *Run) addRisks(l *model.DeliveryLog) {
+func (r *Run) addRisks(l *deliverylog.Log) {
 	for _, a := range r.rig.Config.Accepted {
-		playscenes.AppendFact(l, model.RiskAccepted, string(a.Risk))
+		playscenes.AppendFact(l, deliverylog.RiskAccepted, string(a.Risk))
 	}
 }
 
@@ -235,7 +235,7 @@ func (r *Run) NeedsRisk() bool {
 var ErrIgnoresServers = errors.New("the process has sent no request to the test's database. Pass its address in Command.Env, under the name that your program reads")
 
 // Judge is [playscenes.Judge] for the log of this run.
-func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, actualTitle string) *playscenes.Outcome {
+func (r *Run) Judge(scene playscenes.Scene, l *deliverylog.Log, missed bool, actualTitle string) *playscenes.Outcome {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	r.addRisks(l)
@@ -258,7 +258,7 @@ func (r *Run) Judge(scene playscenes.Scene, l *model.DeliveryLog, missed bool, a
 	}
 	r.nameRequests(o)
 	r.addUnmovedTimes(o)
-	if !o.Violated() && len(o.Report.Doubts) == 0 && !l.Has(model.ServerCrashed) {
+	if !o.Violated() && len(o.Report.Doubts) == 0 && !l.Has(deliverylog.ServerCrashed) {
 		r.doubtDroppedEffects()
 		r.noticeForgetting(o)
 	}

@@ -6,23 +6,23 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
 // Each proxy counts its own connections, and a worker that is started again has a new proxy.
 func TestLogTellsConnectionsApart(t *testing.T) {
 	run, before, after := newRig().NewRun(nil, nil), new(instance.Instance), new(instance.Instance)
-	run.Add(model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1, What: model.Delivered})
+	run.Add(deliverylog.Event{Message: 1, Delivery: 1, Worker: 1, What: deliverylog.Delivered})
 	type connection struct {
 		of     *instance.Instance
 		number int
 	}
 	for _, on := range []connection{{before, 7}, {before, 9}, {before, 7}, {after, 7}} {
 		stop := &instance.Stop{Call: &instance.Call{Instance: on.of}, Request: &proxy.Request{Connection: on.number}}
-		run.AddStop(model.DeliveryEvent{Message: 1, Delivery: 1, Worker: 1}, instance.Event{At: time.Now(), What: model.Statement, Detail: "BEGIN", Stop: stop})
+		run.AddStop(deliverylog.Event{Message: 1, Delivery: 1, Worker: 1}, instance.Event{At: time.Now(), What: deliverylog.Statement, Detail: "BEGIN", Stop: stop})
 	}
-	stored, err := model.ParseDeliveryLog(run.Recorded("", 0).Print())
+	stored, err := deliverylog.Parse(run.Recorded("", 0).Print())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/reuse"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -84,6 +84,6 @@ func (r *Rig) TryReuse(ctx context.Context, series *playscenes.Series) (*playsce
 	return nil, ctx.Err()
 }
 
-func isErrorOfProgram(e model.DeliveryEvent) bool {
-	return e.What == model.LoopReturned && e.Detail != ""
+func isErrorOfProgram(e deliverylog.Event) bool {
+	return e.What == deliverylog.LoopReturned && e.Detail != ""
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 )
 
@@ -18,7 +19,7 @@ type stuckOnce struct {
 func (*stuckOnce) FirstScenes() []playscenes.Scene { return make([]playscenes.Scene, 1) }
 
 func (p *stuckOnce) PlayAlone(_ context.Context, _ playscenes.Scene, allowed playscenes.Shortcuts) (*playscenes.Outcome, error) {
-	o := &playscenes.Outcome{Log: &model.DeliveryLog{}, Shortcuts: allowed, Report: checker.Report{Verdict: checker.Pass}}
+	o := &playscenes.Outcome{Log: &deliverylog.Log{}, Shortcuts: allowed, Report: checker.Report{Verdict: checker.Pass}}
 	p.runs++
 	if p.runs == 1 {
 		o.Report = checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{{Invariant: model.EveryMessageEnds}}}

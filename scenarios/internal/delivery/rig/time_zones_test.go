@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 func TestSummerTimeProlongsLeaseNoticeably(t *testing.T) {
@@ -12,9 +12,9 @@ func TestSummerTimeProlongsLeaseNoticeably(t *testing.T) {
 	r := &Rig{}
 	r.Profile.shortLease = lease
 	for shift, want := range map[time.Duration]string{0: "", time.Hour: "the lease ends late"} {
-		claim := func(after time.Duration) (bool, *model.DeliveryLog, error) {
-			events := []model.DeliveryEvent{{What: model.WorkerCrashed}, {What: model.TimePasses, At: after}}
-			return after >= lease+shift, &model.DeliveryLog{Events: events}, nil
+		claim := func(after time.Duration) (bool, *deliverylog.Log, error) {
+			events := []deliverylog.Event{{What: deliverylog.WorkerCrashed}, {What: deliverylog.TimePasses, At: after}}
+			return after >= lease+shift, &deliverylog.Log{Events: events}, nil
 		}
 		if wrong, err := firstWrongAnswer(r.timeQuestions(claim, nil)); wrong != want || err != nil {
 			t.Errorf("shifted by %v: %q, %v", shift, wrong, err)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -62,7 +62,7 @@ func (r *Run) addUnmovedTimes(o *playscenes.Outcome) {
 	}
 	o.Unmoved = tellUnmoved(r.unmoved)
 	if r.aged > 0 {
-		o.AddFact(model.DataAged, observe.Short(r.aged))
-		o.AddFact(model.TimeUnmoved, o.Unmoved)
+		o.AddFact(deliverylog.DataAged, observe.Short(r.aged))
+		o.AddFact(deliverylog.TimeUnmoved, o.Unmoved)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
@@ -78,7 +78,7 @@ const (
 // Event is something that happened at a stop.
 type Event struct {
 	At     time.Time
-	What   model.DeliveryStep
+	What   deliverylog.Step
 	Detail string
 	Stop   *Stop
 	// Sent is for an event without a stop, such as the request to a provider. It has the lines of code that caused the event.

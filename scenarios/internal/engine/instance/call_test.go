@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -19,12 +19,12 @@ func TestFaultsAtEffects(t *testing.T) {
 		err   error
 		log   steps // empty: the fault cannot happen here
 	}{
-		{"failure before", plan.EffectRequestLost, plan.BeforeEffect, ErrEffectFailed, steps{model.EffectFails}},
+		{"failure before", plan.EffectRequestLost, plan.BeforeEffect, ErrEffectFailed, steps{deliverylog.EffectFails}},
 		{"failure after", plan.EffectRequestLost, plan.AfterEffect, nil, nil},
-		{"handler failure after", plan.HandlerFailed, plan.AfterEffect, ErrEffectFailed, steps{model.EffectFails}},
-		{"shutdown before", plan.ContextCancelled, plan.BeforeEffect, context.Canceled, steps{model.ContextEnded}},
-		{"shutdown after", plan.ContextCancelled, plan.AfterEffect, nil, steps{model.ContextEnded}},
-		{"panic before", plan.Panic, plan.BeforeEffect, PanicError{"the effect panicked (injected by effectonce)"}, steps{model.EffectPanics}},
+		{"handler failure after", plan.HandlerFailed, plan.AfterEffect, ErrEffectFailed, steps{deliverylog.EffectFails}},
+		{"shutdown before", plan.ContextCancelled, plan.BeforeEffect, context.Canceled, steps{deliverylog.ContextEnded}},
+		{"shutdown after", plan.ContextCancelled, plan.AfterEffect, nil, steps{deliverylog.ContextEnded}},
+		{"panic before", plan.Panic, plan.BeforeEffect, PanicError{"the effect panicked (injected by effectonce)"}, steps{deliverylog.EffectPanics}},
 		{"panic after", plan.Panic, plan.AfterEffect, nil, nil},
 		{"lost request without a request", plan.RequestLost, plan.BeforeEffect, nil, nil},
 		{"outage without a server", plan.Outage, plan.BeforeEffect, nil, nil},
@@ -54,13 +54,13 @@ func TestNoPanicOnAnotherGoroutine(t *testing.T) {
 }
 
 func TestStallParksUntilStep(t *testing.T) {
-	for point, stands := range map[plan.Point]model.DeliveryStep{plan.BeforeEffect: model.StandsBefore, plan.AfterEffect: model.StandsAfter} {
+	for point, stands := range map[plan.Point]deliverylog.Step{plan.BeforeEffect: deliverylog.StandsBefore, plan.AfterEffect: deliverylog.StandsAfter} {
 		w := startWorker(t, &adapters.Harness{})
 		c := w.call(once(plan.Stall), effectAt(point))
 		w.settle(c, Parked)
 		c.Step(plan.NoFault)
 		w.settle(c, Returned)
-		w.wantLog(plan.Stall, steps{stands, model.Continues})
+		w.wantLog(plan.Stall, steps{stands, deliverylog.Continues})
 	}
 }
 
@@ -109,7 +109,7 @@ func TestKillEndsParkedCall(t *testing.T) {
 	if !slices.Equal(aliveInOnKill, []bool{true}) {
 		t.Errorf("alive in each run of OnKill: %v, want one run before Env.Alive ends", aliveInOnKill)
 	}
-	w.wantLog(plan.Stall, steps{model.StandsBefore})
+	w.wantLog(plan.Stall, steps{deliverylog.StandsBefore})
 }
 
 func TestCallIsSilentOnlyBesideParkedCall(t *testing.T) {

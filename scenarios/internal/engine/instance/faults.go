@@ -6,7 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -18,35 +18,35 @@ type fault struct {
 	// Either the proxy breaks the request in this way, or inject does the work. [Call.At] returns the errors of effects.
 	wire   proxy.Kind
 	inject func(*Stop)
-	event  model.DeliveryStep // empty: the log shows only the consequences
-	parks  bool               // the call stays at the stop
+	event  deliverylog.Step // empty: the log shows only the consequences
+	parks  bool             // the call stays at the stop
 }
 
 func faults() []fault {
 	rows := []fault{
 		{name: plan.Stall, told: "a worker stood still", available: anywhere, parks: true},
-		{name: plan.Crash, told: "a worker crashed", available: anywhere, event: model.WorkerCrashed, inject: crash},
-		{name: plan.ContextCancelled, told: "the program shut down", available: isDirect, event: model.ContextEnded, inject: shutDown},
+		{name: plan.Crash, told: "a worker crashed", available: anywhere, event: deliverylog.WorkerCrashed, inject: crash},
+		{name: plan.ContextCancelled, told: "the program shut down", available: isDirect, event: deliverylog.ContextEnded, inject: shutDown},
 
-		{name: plan.EffectRequestLost, told: "the effect failed", available: beforeEffect, event: model.EffectFails},
-		{name: plan.HandlerFailed, told: "the handler failed", available: atPoint, event: model.EffectFails},
+		{name: plan.EffectRequestLost, told: "the effect failed", available: beforeEffect, event: deliverylog.EffectFails},
+		{name: plan.HandlerFailed, told: "the handler failed", available: atPoint, event: deliverylog.EffectFails},
 		{name: plan.EffectReplyLost, told: "the provider's reply was lost", available: beforeExternalEffect},
-		{name: plan.Panic, told: "the effect panicked", available: canPanic, event: model.EffectPanics, inject: expectPanic},
+		{name: plan.Panic, told: "the effect panicked", available: canPanic, event: deliverylog.EffectPanics, inject: expectPanic},
 
-		{name: plan.RequestLost, told: "a request was lost", available: overNetwork, wire: proxy.RequestLost, event: model.LostRequest},
-		{name: plan.HalfRequest, told: "half a request was lost", available: overNetwork, wire: proxy.HalfRequest, event: model.LostRequest},
-		{name: plan.BatchCut, told: "a pipeline was cut", available: overNetwork, wire: proxy.BatchCut, event: model.LostRequest},
-		{name: plan.ReplyLost, told: "a reply was lost", available: overNetwork, wire: proxy.ReplyLost, event: model.LostReply},
-		{name: plan.HalfReply, told: "half a reply was lost", available: overNetwork, wire: proxy.HalfReply, event: model.LostReply},
-		{name: plan.ConnectionCut, told: "a connection was cut", available: overNetwork, wire: proxy.ConnectionCut, event: model.LostReply},
-		{name: plan.ServerError, told: "the server returned an error", available: canFail, wire: proxy.ServerError, event: model.ServerError},
-		{name: plan.Conflict, told: "a transaction met a conflict", available: canConflict, wire: proxy.Conflict, event: model.ServerError},
+		{name: plan.RequestLost, told: "a request was lost", available: overNetwork, wire: proxy.RequestLost, event: deliverylog.LostRequest},
+		{name: plan.HalfRequest, told: "half a request was lost", available: overNetwork, wire: proxy.HalfRequest, event: deliverylog.LostRequest},
+		{name: plan.BatchCut, told: "a pipeline was cut", available: overNetwork, wire: proxy.BatchCut, event: deliverylog.LostRequest},
+		{name: plan.ReplyLost, told: "a reply was lost", available: overNetwork, wire: proxy.ReplyLost, event: deliverylog.LostReply},
+		{name: plan.HalfReply, told: "half a reply was lost", available: overNetwork, wire: proxy.HalfReply, event: deliverylog.LostReply},
+		{name: plan.ConnectionCut, told: "a connection was cut", available: overNetwork, wire: proxy.ConnectionCut, event: deliverylog.LostReply},
+		{name: plan.ServerError, told: "the server returned an error", available: canFail, wire: proxy.ServerError, event: deliverylog.ServerError},
+		{name: plan.Conflict, told: "a transaction met a conflict", available: canConflict, wire: proxy.Conflict, event: deliverylog.ServerError},
 
-		{name: plan.Outage, told: "the server was unreachable", available: hasNetwork, event: model.NetworkBroken, inject: refuse},
-		{name: plan.CutOff, told: "a worker was cut off", available: hasServer, event: model.NetworkBroken, parks: true}, // the gate loses its other requests
+		{name: plan.Outage, told: "the server was unreachable", available: hasNetwork, event: deliverylog.NetworkBroken, inject: refuse},
+		{name: plan.CutOff, told: "a worker was cut off", available: hasServer, event: deliverylog.NetworkBroken, parks: true}, // the gate loses its other requests
 	}
 	for _, name := range plan.NetworkFaults() {
-		rows = append(rows, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasNetwork, event: model.NetworkBroken, inject: breakNetwork})
+		rows = append(rows, fault{name: name, told: "the network was bad (" + string(name) + ")", available: hasNetwork, event: deliverylog.NetworkBroken, inject: breakNetwork})
 	}
 	return rows
 }
@@ -82,19 +82,19 @@ func Tell(name plan.Fault) string {
 }
 
 // Traces returns the events that show this fault. If the fault has happened, the log has one of them.
-func Traces(name plan.Fault) []model.DeliveryStep {
+func Traces(name plan.Fault) []deliverylog.Step {
 	row := rowOf(name)
 	switch {
 	case row == nil:
 		return nil
 	case name == plan.Stall:
-		return []model.DeliveryStep{model.StandsBefore, model.StandsAfter, model.LateRequest}
+		return []deliverylog.Step{deliverylog.StandsBefore, deliverylog.StandsAfter, deliverylog.LateRequest}
 	case name == plan.EffectRequestLost: // an effect may be a request
-		return []model.DeliveryStep{row.event, model.ServerError}
-	case name == plan.EffectReplyLost, row.event == model.LostReply:
-		return []model.DeliveryStep{model.LostReply, model.LostLastReply, model.Retried}
+		return []deliverylog.Step{row.event, deliverylog.ServerError}
+	case name == plan.EffectReplyLost, row.event == deliverylog.LostReply:
+		return []deliverylog.Step{deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.Retried}
 	default:
-		return []model.DeliveryStep{row.event}
+		return []deliverylog.Step{row.event}
 	}
 }
 
@@ -120,16 +120,16 @@ func (s *Stop) injectFault(name plan.Fault) proxy.Kind {
 		s.timeOutRequest()
 	}
 	if name == s.timesOut || (name == plan.ContextCancelled && s.Call.script.HasDeadline) {
-		s.log(model.TimesOut, "")
+		s.log(deliverylog.TimesOut, "")
 	}
 	switch {
 	case row.wire != "" || row.event == "": // the reply shows whether it fired
-	case row.event == model.NetworkBroken:
+	case row.event == deliverylog.NetworkBroken:
 		s.log(row.event, string(name))
-	case row.event == model.WorkerCrashed && s.Request != nil:
+	case row.event == deliverylog.WorkerCrashed && s.Request != nil:
 		s.log(row.event, "before "+s.requestName())
-	case row.event == model.ContextEnded && s.Request != nil:
-		s.log(row.event, model.DuringRequest+s.requestName())
+	case row.event == deliverylog.ContextEnded && s.Request != nil:
+		s.log(row.event, deliverylog.DuringRequest+s.requestName())
 	case s.Follows != nil:
 		s.log(row.event, s.requestName())
 	default:

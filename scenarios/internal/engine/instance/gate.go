@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -187,7 +187,7 @@ func (g gate) Ended(r *proxy.Request, reply proxy.Reply) {
 	g.mu.Unlock()
 	s.logReply(at)
 	if s.Repeats != nil {
-		s.log(model.Retried, "")
+		s.log(deliverylog.Retried, "")
 	}
 	c.group.changed()
 }
@@ -215,11 +215,11 @@ func (s *Stop) logReply(at time.Time) {
 	switch {
 	case r.Role == proxy.Prepare && !reply.Failed: // the log leaves it out
 	case head != "":
-		s.logAt(at, model.Statement, "…"+strings.TrimPrefix(r.Text, head)+" → "+reply.Summary)
+		s.logAt(at, deliverylog.Statement, "…"+strings.TrimPrefix(r.Text, head)+" → "+reply.Summary)
 	case reply.Summary == "":
-		s.logAt(at, model.Statement, r.Text)
+		s.logAt(at, deliverylog.Statement, r.Text)
 	default:
-		s.logAt(at, model.Statement, r.Text+" → "+reply.Summary)
+		s.logAt(at, deliverylog.Statement, r.Text+" → "+reply.Summary)
 	}
 	brokenAt := time.Now()
 	if reply.Broken != "" { // the server frees the locks before the reply ends, so a rival may be ahead of it
@@ -231,9 +231,9 @@ func (s *Stop) logReply(at time.Time) {
 	}
 	switch {
 	case reply.Lost && reply.Executed:
-		s.logAt(brokenAt, model.LostReply, r.Name)
+		s.logAt(brokenAt, deliverylog.LostReply, r.Name)
 	case reply.Lost:
-		s.logAt(brokenAt, model.LostRequest, r.Name)
+		s.logAt(brokenAt, deliverylog.LostRequest, r.Name)
 	case row != nil:
 		s.logAt(brokenAt, row.event, r.Name)
 	}

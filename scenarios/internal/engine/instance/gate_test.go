@@ -11,7 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -27,14 +27,14 @@ func TestFaultsAtRequests(t *testing.T) {
 		state    State
 		log      steps
 	}{
-		{plan.NoFault, true, Returned, steps{model.Statement}},
-		{plan.RequestLost, false, Returned, steps{model.Statement, model.LostRequest}},
-		{plan.HalfRequest, false, Returned, steps{model.Statement, model.LostRequest}},
-		{plan.ReplyLost, true, Returned, steps{model.Statement, model.LostReply}},
-		{plan.HalfReply, true, Returned, steps{model.Statement, model.LostReply}},
-		{plan.ServerError, false, Returned, steps{model.Statement, model.ServerError}},
-		{plan.Outage, false, Returned, steps{model.NetworkBroken, model.Statement, model.LostRequest}},
-		{plan.Crash, false, Dead, steps{model.WorkerCrashed}},
+		{plan.NoFault, true, Returned, steps{deliverylog.Statement}},
+		{plan.RequestLost, false, Returned, steps{deliverylog.Statement, deliverylog.LostRequest}},
+		{plan.HalfRequest, false, Returned, steps{deliverylog.Statement, deliverylog.LostRequest}},
+		{plan.ReplyLost, true, Returned, steps{deliverylog.Statement, deliverylog.LostReply}},
+		{plan.HalfReply, true, Returned, steps{deliverylog.Statement, deliverylog.LostReply}},
+		{plan.ServerError, false, Returned, steps{deliverylog.Statement, deliverylog.ServerError}},
+		{plan.Outage, false, Returned, steps{deliverylog.NetworkBroken, deliverylog.Statement, deliverylog.LostRequest}},
+		{plan.Crash, false, Dead, steps{deliverylog.WorkerCrashed}},
 	} {
 		t.Run("fault="+string(c.fault), func(t *testing.T) {
 			w, redis := startOnRedis(t)
@@ -85,8 +85,8 @@ func TestOutageOfJobOutlastsAcknowledgement(t *testing.T) {
 }
 
 func TestOnlySameRequestIsRetry(t *testing.T) {
-	lost := steps{model.Statement, model.LostReply, model.Statement}
-	for second, want := range map[string]steps{"INCR": append(lost, model.Retried), "DECR": lost} {
+	lost := steps{deliverylog.Statement, deliverylog.LostReply, deliverylog.Statement}
+	for second, want := range map[string]steps{"INCR": append(lost, deliverylog.Retried), "DECR": lost} {
 		w, _ := startOnRedis(t)
 		c := w.call(once(plan.ReplyLost), func(context.Context, *Call) error { return errors.Join(w.send("INCR", "n"), w.send(second, "n")) })
 		w.settle(c, Returned)
@@ -153,7 +153,7 @@ func TestServerReportsBlockedCall(t *testing.T) {
 	waiter.settle(c, Blocked) // the log still shows the wait once
 	unlock()
 	waiter.wait(c)
-	waiter.wantLog(plan.NoFault, steps{model.WaitsForLock, model.Statement})
+	waiter.wantLog(plan.NoFault, steps{deliverylog.WaitsForLock, deliverylog.Statement})
 }
 
 func TestFaultIsLoggedWhenItsRequestLeaves(t *testing.T) {
@@ -168,7 +168,7 @@ func TestFaultIsLoggedWhenItsRequestLeaves(t *testing.T) {
 	w.settle(w.group.Go(t.Context(), w.Instance, script, w.increment), Returned)
 	w.recording.Lock()
 	defer w.recording.Unlock()
-	if len(events) != 2 || events[1].What != model.ServerError || events[1].At.Sub(events[0].At) != time.Microsecond {
+	if len(events) != 2 || events[1].What != deliverylog.ServerError || events[1].At.Sub(events[0].At) != time.Microsecond {
 		t.Errorf("the events are %+v, want the fault right after its statement", events)
 	}
 }

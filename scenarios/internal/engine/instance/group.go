@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
@@ -264,7 +264,7 @@ func (s *Stop) markBlocked() bool {
 	}
 	c.Instance.mu.Unlock()
 	if waits && !wasLogged {
-		s.log(model.WaitsForLock, s.Request.Text)
+		s.log(deliverylog.WaitsForLock, s.Request.Text)
 	}
 	if waits && c.group.Blocked != nil {
 		c.group.Blocked.Store(s.Request.Text, true)

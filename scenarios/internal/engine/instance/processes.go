@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -91,7 +91,7 @@ func (h *Host) portless() []Process { return slices.DeleteFunc(h.allProcesses(),
 func (h *Host) Crashed() {
 	i := h.current()
 	if calls := i.running(); len(calls) > 0 {
-		(&Stop{Call: calls[0]}).log(model.WorkerCrashed, "")
+		(&Stop{Call: calls[0]}).log(deliverylog.WorkerCrashed, "")
 	}
 	i.Kill()
 }

@@ -2,7 +2,7 @@ package instance
 
 import (
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -21,7 +21,7 @@ func (c *Call) passRenewal(r *proxy.Request) {
 	case plan.RenewalFails:
 		r.Release(proxy.ServerError)
 	case plan.RenewalMeetsShutdown:
-		work.log(model.ContextEnded, work.Name)
+		work.log(deliverylog.ContextEnded, work.Name)
 		c.end()
 		r.Release("")
 	default:

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -36,7 +36,7 @@ func (s *Stop) split(ctx context.Context, commands int) bool {
 		s.Call.Instance.mu.Lock()
 		s.head = head
 		s.Call.Instance.mu.Unlock()
-		s.log(model.Statement, head+" → the rest of its pipeline comes later")
+		s.log(deliverylog.Statement, head+" → the rest of its pipeline comes later")
 	}
 	return head != ""
 }

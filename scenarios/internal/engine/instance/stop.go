@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -79,7 +79,7 @@ type Stop struct {
 // The errors of [Call.At].
 var (
 	ErrEffectFailed = errors.New("the effect failed (injected by effectonce)")
-	ErrCrashed      = errors.New(model.ErrorOfCrash)
+	ErrCrashed      = errors.New(deliverylog.ErrorOfCrash)
 )
 
 // At is called by the code under test, through the executor, when it comes to a point. It returns when the call may go on, or
@@ -185,7 +185,7 @@ func (s *Stop) text() string {
 func (s *Stop) requestName() string {
 	switch {
 	case s.Follows != nil:
-		return model.AfterReply + s.Follows.requestName()
+		return deliverylog.AfterReply + s.Follows.requestName()
 	case s.Request == nil:
 		return ""
 	}
@@ -237,14 +237,14 @@ func (s *Stop) missedScript() bool {
 }
 
 // stallEvent returns the event that shows a stall at this stop.
-func (s *Stop) stallEvent() model.DeliveryStep {
+func (s *Stop) stallEvent() deliverylog.Step {
 	switch {
 	case s.Request != nil:
-		return model.LateRequest
+		return deliverylog.LateRequest
 	case s.Point == plan.AfterEffect, s.Follows != nil:
-		return model.StandsAfter
+		return deliverylog.StandsAfter
 	}
-	return model.StandsBefore
+	return deliverylog.StandsBefore
 }
 
 // Resume lets a parked call go on, with a fault or without. It does nothing if the call has left the stop.
@@ -254,7 +254,7 @@ func (s *Stop) Resume(f plan.Fault) {
 	}
 	s.Call.releaseRenewals()
 	if s.stalled {
-		s.log(model.Continues, "")
+		s.log(deliverylog.Continues, "")
 	}
 	s.leave(f)
 }
@@ -316,9 +316,9 @@ func (s *Stop) leave(f plan.Fault) {
 	}
 }
 
-func (s *Stop) log(what model.DeliveryStep, detail string) { s.logAt(time.Now(), what, detail) }
+func (s *Stop) log(what deliverylog.Step, detail string) { s.logAt(time.Now(), what, detail) }
 
-func (s *Stop) logAt(at time.Time, what model.DeliveryStep, detail string) {
+func (s *Stop) logAt(at time.Time, what deliverylog.Step, detail string) {
 	if c := s.Call; c.script.Log != nil && !c.isDead() {
 		c.script.Log(Event{At: at, What: what, Detail: detail, Stop: s})
 	}

@@ -2,7 +2,7 @@ package instance
 
 import (
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 )
 
@@ -19,7 +19,7 @@ type numberKey struct {
 }
 
 // Describe says in an event where the request of a stop ran, and what became of its writes. The request has ended.
-func (n *Numbers) Describe(e *model.DeliveryEvent, s *Stop) {
+func (n *Numbers) Describe(e *deliverylog.Event, s *Stop) {
 	if n.connections == nil {
 		n.connections, n.transactions = map[numberKey]int{}, map[numberKey]int{}
 	}
@@ -40,7 +40,7 @@ func numberOf(numbers map[numberKey]int, key numberKey) int {
 }
 
 // Ended returns the numbered transaction that a request has ended, and how; 0: none.
-func (n *Numbers) Ended(s *Stop) (int, model.Writes) {
+func (n *Numbers) Ended(s *Stop) (int, deliverylog.Writes) {
 	if writes := s.writes(); writes != "" {
 		return n.transactions[s.transactionKey()], writes
 	}
@@ -56,7 +56,7 @@ func (s *Stop) isSQL() bool {
 }
 
 // writes says what became of the writes. It is empty while the transaction goes on, and if the reply leaves its end open.
-func (s *Stop) writes() model.Writes {
+func (s *Stop) writes() deliverylog.Writes {
 	r, reply := s.Request, s.Reply
 	if !s.isSQL() || reply.InTransaction {
 		return ""
@@ -66,17 +66,17 @@ func (s *Stop) writes() model.Writes {
 	}
 	succeeded := reply.Settled && !reply.Failed
 	if succeeded && !statement.MayRollBack(r.Text) && !statement.MayRollBack(reply.Summary) {
-		return model.Kept
+		return deliverylog.Kept
 	}
 	if !r.InTransaction {
 		return ""
 	}
 	if !statement.MayCommit(r.Text) || !reply.Executed {
-		return model.RolledBack
+		return deliverylog.RolledBack
 	}
 	failedByKit := reply.Broken != "" && reply.Failed
 	if r.Role == proxy.Commit && reply.Settled && !failedByKit {
-		return model.RolledBack
+		return deliverylog.RolledBack
 	}
 	return ""
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
@@ -15,21 +15,21 @@ func TestReplyTellsFateOfWrites(t *testing.T) {
 	for name, c := range map[string]struct {
 		request *proxy.Request
 		reply   proxy.Reply
-		want    model.Writes
+		want    deliverylog.Writes
 	}{
-		"autocommit":                 {&alone, proxy.Reply{Executed: true, Settled: true}, model.Kept},
-		"autocommit, reply lost":     {&alone, proxy.Reply{Executed: true, Settled: true, Lost: true}, model.Kept},
+		"autocommit":                 {&alone, proxy.Reply{Executed: true, Settled: true}, deliverylog.Kept},
+		"autocommit, reply lost":     {&alone, proxy.Reply{Executed: true, Settled: true, Lost: true}, deliverylog.Kept},
 		"autocommit off, reply lost": {&alone, proxy.Reply{Executed: true, Lost: true}, ""},
 		"transaction goes on":        {&within, proxy.Reply{Executed: true, InTransaction: true}, ""},
-		"connection ends":            {&within, proxy.Reply{Executed: true, Lost: true}, model.RolledBack},
-		"commit":                     {&commit, proxy.Reply{Summary: "COMMIT", Executed: true, Settled: true}, model.Kept},
-		"commit after an error":      {&commit, proxy.Reply{Summary: "ROLLBACK", Executed: true, Settled: true}, model.RolledBack},
-		"commit fails":               {&commit, proxy.Reply{Failed: true, Executed: true, Settled: true}, model.RolledBack},
-		"commit is lost":             {&commit, proxy.Reply{Lost: true}, model.RolledBack},
+		"connection ends":            {&within, proxy.Reply{Executed: true, Lost: true}, deliverylog.RolledBack},
+		"commit":                     {&commit, proxy.Reply{Summary: "COMMIT", Executed: true, Settled: true}, deliverylog.Kept},
+		"commit after an error":      {&commit, proxy.Reply{Summary: "ROLLBACK", Executed: true, Settled: true}, deliverylog.RolledBack},
+		"commit fails":               {&commit, proxy.Reply{Failed: true, Executed: true, Settled: true}, deliverylog.RolledBack},
+		"commit is lost":             {&commit, proxy.Reply{Lost: true}, deliverylog.RolledBack},
 		"commit without an answer":   {&commit, proxy.Reply{Lost: true, Executed: true}, ""},
 		"Redis":                      {&proxy.Request{Protocol: proxy.Redis}, proxy.Reply{Executed: true, Settled: true}, ""},
 	} {
-		var e model.DeliveryEvent
+		var e deliverylog.Event
 		if new(instance.Numbers).Describe(&e, &instance.Stop{Call: &instance.Call{}, Request: c.request, Reply: c.reply}); e.Writes != c.want {
 			t.Errorf("%s: %q, want %q", name, e.Writes, c.want)
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -20,7 +20,7 @@ import (
 const hangLimit = time.Minute
 
 type (
-	steps = []model.DeliveryStep
+	steps = []deliverylog.Step
 	work  = func(context.Context, *Call) error
 )
 
@@ -87,7 +87,7 @@ func (w *worker) wantLog(f plan.Fault, want steps) {
 	if !slices.Equal(w.logged, want) {
 		w.t.Errorf("logged %v, want %v", w.logged, want)
 	}
-	if f != plan.NoFault && !slices.ContainsFunc(Traces(f), func(s model.DeliveryStep) bool { return slices.Contains(w.logged, s) }) {
+	if f != plan.NoFault && !slices.ContainsFunc(Traces(f), func(s deliverylog.Step) bool { return slices.Contains(w.logged, s) }) {
 		w.t.Errorf("logged %v, want one of the traces %v", w.logged, Traces(f))
 	}
 }

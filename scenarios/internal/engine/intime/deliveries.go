@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // Deliveries is one run of a handler or a loop. The judge allows a second effect after the end of a lease. So such a run is late
 // if a lease has ended that the plan wanted to hold.
 type Deliveries struct {
-	Log  *model.DeliveryLog
+	Log  *deliverylog.Log
 	Took time.Duration
 
 	Paused    time.Duration // by the plan
@@ -35,7 +35,7 @@ func (d Deliveries) OutlastLease() bool {
 func (d Deliveries) secondBeganWithin(limit time.Duration) bool {
 	var began []time.Duration
 	for _, e := range d.Log.Events {
-		if e.What == model.Delivered {
+		if e.What == deliverylog.Delivered {
 			began = append(began, e.At)
 		}
 	}
@@ -46,13 +46,13 @@ func (d Deliveries) secondBeganWithin(limit time.Duration) bool {
 const SlowDelivery = 50 * time.Millisecond
 
 // RefusesSlowly reports whether the handler took long for its last error. It may have a deadline that a busy machine misses.
-func RefusesSlowly(l *model.DeliveryLog) bool {
-	var refused *model.DeliveryEvent
+func RefusesSlowly(l *deliverylog.Log) bool {
+	var refused *deliverylog.Event
 	for _, e := range slices.Backward(l.Events) {
-		if refused == nil && e.What == model.HandlerError {
+		if refused == nil && e.What == deliverylog.HandlerError {
 			refused = &e
 		}
-		if refused == nil || e.What != model.Delivered {
+		if refused == nil || e.What != deliverylog.Delivered {
 			continue
 		}
 		if e.Message == refused.Message && e.Delivery == refused.Delivery {

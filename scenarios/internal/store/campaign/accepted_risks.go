@@ -7,13 +7,14 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
 // noteExcused keeps a witness for each accepted risk: the shortest history that passes only because of that risk.
-func (t *Totals) noteExcused(h *model.History, j *checker.Judgement) {
+func (t *Totals) noteExcused(h *history.History, j *checker.Judgement) {
 	for _, risks := range j.Excused {
 		for _, risk := range risks {
 			if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
@@ -50,7 +51,7 @@ func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 	return risks
 }
 
-func harmOf(risk model.Risk, excused *model.Operation) string {
+func harmOf(risk model.Risk, excused *history.Operation) string {
 	switch {
 	case risk == model.ReleaseAfterComplete:
 		return "a release after the completion lets the message be handled again"

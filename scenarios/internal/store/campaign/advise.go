@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
@@ -47,7 +48,7 @@ func withoutPart(f *diagnose.Failure, part target.Optional) *plan.Plan {
 	if part.Without != nil {
 		return part.Without(f.Plan)
 	}
-	var kept []*model.Operation
+	var kept []*history.Operation
 	isDropped := map[int]bool{} // by step
 	for i := range f.Result.History.Operations {
 		with := append(kept, &f.Result.History.Operations[i])
@@ -99,7 +100,7 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	r, h := f.Judgement.Reason, f.Result.History
 	wrong := &h.Operations[r.WrongOperation-1]
 	witness := &h.Operations[cmp.Or(r.ShownBy, r.WrongOperation)-1]
-	has := func(matches func(model.Operation) bool) bool {
+	has := func(matches func(history.Operation) bool) bool {
 		return slices.ContainsFunc(shownOperations(h, r), matches)
 	}
 	isStale := r.Invariant == model.StaleClaimRefused || r.Invariant == model.StaleClaimRefusedAfterForgetting
@@ -110,7 +111,7 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 		return "Store each result whole and under its own key. If it does not fit, let Complete return an error."
 	case r.Invariant == model.KeysIndependent, r.Invariant == model.SurvivesRestart, r.Fields != nil:
 		return ""
-	case r.Invariant == model.NoLostEffect && has(func(o model.Operation) bool { return o.EffectFailed }):
+	case r.Invariant == model.NoLostEffect && has(func(o history.Operation) bool { return o.EffectFailed }):
 		return "Keep no mark if the effect has failed. If your callback cannot fail, let the test drop the error of Apply or ApplyTx."
 	case wrong.Kind == model.CompleteClaim && g.found.NeedsClaim && r.Invariant == model.StaleClaimRefused:
 		return fixOfStaleCompletion
@@ -118,7 +119,7 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 		return ""
 	case hasFault(wrong) && wrong.Answer.Outcome == model.OK:
 		return fixOfSwallowedError
-	case witness.Answer.Yes && has(func(o model.Operation) bool { return o.Kind == model.Prune }):
+	case witness.Answer.Yes && has(func(o history.Operation) bool { return o.Kind == model.Prune }):
 		return "Let Prune spare live claims and young DONE records. Check the state and the age in the step that deletes, " +
 			"and renew that age with each claim and completion." + g.orPrecision()
 	}
@@ -129,7 +130,7 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 func (g *Campaign) fixOfKeys(f *diagnose.Failure) string {
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
 	wrong := f.Result.History.Operations[f.Judgement.Reason.WrongOperation-1].Key
-	isOfOtherConsumer := func(o model.Operation) bool { return o.Key.ID == wrong.ID && o.Key.Consumer != wrong.Consumer }
+	isOfOtherConsumer := func(o history.Operation) bool { return o.Key.ID == wrong.ID && o.Key.Consumer != wrong.Consumer }
 	if g.found.NeedsClaim && g.found.Plug.IgnoresConsumer() && slices.ContainsFunc(shown, isOfOtherConsumer) {
 		return fixOfMissingConsumer
 	}
@@ -209,7 +210,7 @@ func (g *Campaign) orHiddenTime() string {
 }
 
 // orTokenPerRecord offers that fact if it explains the history. It accepts a harm, so no run assumes it.
-func orTokenPerRecord(h model.History) string {
+func orTokenPerRecord(h history.History) string {
 	h.Contract.TokenPerRecord = true
 	if new(checker.Judge).Judge(&h).Verdict != checker.Pass {
 		return ""

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -55,7 +56,7 @@ func kindOfViolation(f *diagnose.Failure) string {
 		if call.Key != wrong.Key {
 			continue
 		}
-		wasOvertaken := slices.ContainsFunc(calls[paused.Operation:], func(rival model.Operation) bool {
+		wasOvertaken := slices.ContainsFunc(calls[paused.Operation:], func(rival history.Operation) bool {
 			return rival.Key == call.Key && rival.Granted() && rival.Call < call.Return
 		})
 		gaps = append(gaps, fmt.Sprint(call.Kind, len(paused.Replies), wasOvertaken))

@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -67,7 +68,7 @@ func (g *Campaign) markBlocked(played *diagnose.Played, message model.Key) bool 
 	return played.Blocked
 }
 
-func isRefusal(o *model.Operation) bool {
+func isRefusal(o *history.Operation) bool {
 	return o.Kind.Claims() && o.Answer.Outcome == model.OK && !o.Answer.Yes
 }
 
@@ -87,7 +88,7 @@ func (g *Campaign) observeBlocking(ctx context.Context, total *Totals, _ time.Ti
 		if err != nil {
 			return errors.Join(err, b.Close(ctx))
 		}
-		if slices.ContainsFunc(played.Result.History.Operations, func(o model.Operation) bool { return isRefusal(&o) }) {
+		if slices.ContainsFunc(played.Result.History.Operations, func(o history.Operation) bool { return isRefusal(&o) }) {
 			total.blockedAfter = append(total.blockedAfter, unfinished.Causes)
 			g.explainBlocking(total, played, unfinished.Causes)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -36,7 +37,7 @@ func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
 	calls := h.Operations
 	g.outside.noEffects = h.LedgerRead > 0 && len(h.Effects) == 0
 	for _, first := range calls {
-		sameKindWorks := func(o model.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }
+		sameKindWorks := func(o history.Operation) bool { return o.Kind == first.Kind && !hasFailed(o) }
 		if !slices.ContainsFunc(calls, sameKindWorks) {
 			return fmt.Errorf("scenarios: %s: set-up: %s fails for every new message, without any fault: %s",
 				g.Target.Name, first.Kind, first.Answer.Error)
@@ -46,8 +47,8 @@ func (g *Campaign) checkSetUp(ctx context.Context, b *sandbox.Sandbox) error {
 }
 
 // hasFailed reports whether a call returned an error that says nothing about the record.
-func hasFailed(o model.Operation) bool {
-	return o.Answer.Refusal == model.Failed || o.Answer.Refusal == model.TimedOut || o.Answer.Refusal == model.Refused
+func hasFailed(o history.Operation) bool {
+	return o.Answer.Refusal == history.Failed || o.Answer.Refusal == history.TimedOut || o.Answer.Refusal == history.Refused
 }
 
 // lookOutside prepares harnessHint. It returns an error if the failure comes from the set-up.
@@ -85,7 +86,7 @@ func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
 	h := result.History
 	shown := shownOperations(h, r)
 	switch {
-	case g.outside.separate && slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Handle != shown[0].Handle }):
+	case g.outside.separate && slices.ContainsFunc(shown, func(o history.Operation) bool { return o.Handle != shown[0].Handle }):
 		return "Two workers do not see each other's records. If this is so only in the test, let Open return one store for each Env.Namespace, as scenarios.Shared does."
 	case g.hasNoClaim(shown) && !diagnose.WroteClaim(result):
 		return "The store has no claim that keeps a second worker away, so each duplicate that comes during the work has its effect, too."
@@ -107,7 +108,7 @@ func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
 	return checker.ContractHint(h, time.Now())
 }
 
-func shownOperations(h *model.History, r *checker.Reason) (shown []model.Operation) {
+func shownOperations(h *history.History, r *checker.Reason) (shown []history.Operation) {
 	for _, id := range r.Operations {
 		shown = append(shown, h.Operations[id-1])
 	}
@@ -115,7 +116,7 @@ func shownOperations(h *model.History, r *checker.Reason) (shown []model.Operati
 }
 
 // hasNoClaim reports whether a failure shows a store that asks, works, and then marks.
-func (g *Campaign) hasNoClaim(shown []model.Operation) bool {
+func (g *Campaign) hasNoClaim(shown []history.Operation) bool {
 	shouldClaim := g.found.NeedsClaim && !g.Target.Contract.ClaimIsMark
 	mayBeReentrant := g.Planner.Profile.BindsClaims // the probe has seen its claim
 	if mayBeReentrant || g.outside.separate {
@@ -125,7 +126,7 @@ func (g *Campaign) hasNoClaim(shown []model.Operation) bool {
 }
 
 // grantsTwiceInARow reports whether a new message was granted to two calls that neither raced nor waited.
-func grantsTwiceInARow(shown []model.Operation) bool {
+func grantsTwiceInARow(shown []history.Operation) bool {
 	if len(shown) < 2 {
 		return false
 	}
@@ -146,11 +147,11 @@ func grantsTwiceInARow(shown []model.Operation) bool {
 }
 
 // mayHaveReaper reports whether a history in real time passes if leases may end a little later, as they do if a reaper frees them.
-func (g *Campaign) mayHaveReaper(h *model.History, shown []model.Operation) bool {
+func (g *Campaign) mayHaveReaper(h *history.History, shown []history.Operation) bool {
 	if !g.Target.RealTime() || h.Contract.ClockError != 0 {
 		return false
 	}
-	refusals := slices.DeleteFunc(slices.Clone(shown), func(o model.Operation) bool { return !o.Kind.Claims() || o.Granted() })
+	refusals := slices.DeleteFunc(slices.Clone(shown), func(o history.Operation) bool { return !o.Kind.Claims() || o.Granted() })
 	if len(refusals) > 1 {
 		return false // the earlier refusal may have prolonged the lease
 	}
@@ -160,8 +161,8 @@ func (g *Campaign) mayHaveReaper(h *model.History, shown []model.Operation) bool
 }
 
 // follows reports whether the wrong answer is a grant that comes right after a call of this kind for the same message.
-func follows(kind model.Kind, shown []model.Operation, r *checker.Reason) bool {
-	at := slices.IndexFunc(shown, func(o model.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
+func follows(kind model.Kind, shown []history.Operation, r *checker.Reason) bool {
+	at := slices.IndexFunc(shown, func(o history.Operation) bool { return o.ID == max(r.WrongOperation, r.ShownBy) })
 	if at <= 0 || !shown[at].Granted() {
 		return false
 	}
@@ -176,7 +177,7 @@ func (g *Campaign) ignoresClock() bool {
 
 // needsClock reports whether another clock can explain a violation: a lease or window does not end, or a Prune takes a
 // young record for an old one.
-func needsClock(id model.InvariantID, shown []model.Operation) bool {
+func needsClock(id model.InvariantID, shown []history.Operation) bool {
 	return id == model.TakeoverAfterExpiry || id == model.ForgottenAfterWindow ||
-		slices.ContainsFunc(shown, func(o model.Operation) bool { return o.Kind == model.Prune && o.Answer.Count > 0 })
+		slices.ContainsFunc(shown, func(o history.Operation) bool { return o.Kind == model.Prune && o.Answer.Count > 0 })
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/harm"
@@ -88,7 +89,7 @@ func (g *Campaign) pastRow(found finding) finding {
 	}
 	leftOut := append(slices.Clip(g.Target.LeftOut), target.Optional{
 		Name: fmt.Sprintf("the cause %q", rows.When(causes...)),
-		In:   func(calls []*model.Operation) bool { return rows.Includes(harm.AllCauses(h.Contract, calls), causes) },
+		In:   func(calls []*history.Operation) bool { return rows.Includes(harm.AllCauses(h.Contract, calls), causes) },
 	})
 	if !target.LeaveOut(leftOut, h, reason.Invariant, reason.WrongOperation, cmp.Or(reason.ShownBy, reason.WrongOperation)) {
 		return found // the calls on its own message do not show those causes
@@ -106,7 +107,7 @@ func (g *Campaign) pastWrongAnswer(found finding) finding {
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), target.Optional{
 		Name:      fmt.Sprintf("a violation of %s by %s", reason.Invariant, run.MethodOf(call)),
-		In:        func([]*model.Operation) bool { return true },
+		In:        func([]*history.Operation) bool { return true },
 		Invariant: reason.Invariant,
 		WrongCall: call,
 	})

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/spec"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -17,10 +19,10 @@ type messageCount struct {
 }
 
 // countDeliveries is for a history that the judge has passed.
-func countDeliveries(h *model.History) map[model.Key]messageCount {
+func countDeliveries(h *history.History) map[model.Key]messageCount {
 	counts := map[model.Key]messageCount{}
 	strict := judgedStrictly(h)
-	for _, e := range h.Events() {
+	for _, e := range spec.EventsOf(h) {
 		count := counts[e.Key]
 		if e.Kind.Claims() || e.Kind == model.ApplyOnce || e.Kind == model.Deliver {
 			count.deliveries++
@@ -41,7 +43,7 @@ func countDeliveries(h *model.History) map[model.Key]messageCount {
 
 // isUnavoidable reports whether any store would have granted the claim behind a repeated effect. That is so if the message was not
 // DONE yet, because its first worker may have died before the effect.
-func (c messageCount) isUnavoidable(h *model.History, claim int) bool {
+func (c messageCount) isUnavoidable(h *history.History, claim int) bool {
 	if claim == 0 {
 		return false
 	}
@@ -49,13 +51,13 @@ func (c messageCount) isUnavoidable(h *model.History, claim int) bool {
 }
 
 // judgedStrictly is false if the judge may have accepted a grant that a better store refuses.
-func judgedStrictly(h *model.History) bool {
-	crashed := slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.ServerCrash })
+func judgedStrictly(h *history.History) bool {
+	crashed := slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Kind == model.ServerCrash })
 	lostData := crashed && h.Contract.LosesOnCrash
 	return !lostData && len(h.Contract.Waivers) == 0
 }
 
-func confirmsDone(h *model.History, o *model.Operation) bool {
+func confirmsDone(h *history.History, o *history.Operation) bool {
 	if h.Contract.ClaimIsMark {
 		return o.Granted()
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // In each history two workers get a claim and write the effect. Only the order differs.
@@ -46,7 +47,7 @@ func TestRepeatIsUnavoidableOnlyBeforeDone(t *testing.T) {
 }
 
 // historyWithTwoEffects numbers the operations, and puts their moments in the place of %s.
-func historyWithTwoEffects(t *testing.T, operations []string) *model.History {
+func historyWithTwoEffects(t *testing.T, operations []string) *history.History {
 	t.Helper()
 	var text strings.Builder
 	text.WriteString("effectonce history 1\nstore \"s\"\nscenario \"\"\nseed 0\nepoch 2026-01-01T00:00:00Z\ncontract no-record=yes\ncapabilities\n")
@@ -59,7 +60,7 @@ func historyWithTwoEffects(t *testing.T, operations []string) *model.History {
 		fmt.Fprintf(&text, "effect \"orders\" \"m\" id=%q account=\"a\" amount=1\n", id)
 	}
 	fmt.Fprintf(&text, "end %d\n", len(operations))
-	h, err := model.Parse(text.String())
+	h, err := history.Parse(text.String())
 	if err != nil {
 		t.Fatal(err)
 	}

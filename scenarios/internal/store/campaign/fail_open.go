@@ -7,6 +7,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -65,11 +66,11 @@ func explainFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitn
 func (g *Campaign) excusesFallback(ctx context.Context, f *diagnose.Failure) bool {
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
 	acceptsKey := g.Target.Contract.AcceptsKey
-	hasUnstorableKey := func(o model.Operation) bool { return o.Granted() && acceptsKey(o.Key.Consumer, o.Key.ID) != nil }
+	hasUnstorableKey := func(o history.Operation) bool { return o.Granted() && acceptsKey(o.Key.Consumer, o.Key.ID) != nil }
 	if g.found.StoresKey != nil && slices.ContainsFunc(shown, hasUnstorableKey) {
 		return true
 	}
-	if !slices.ContainsFunc(shown, func(o model.Operation) bool { return hasFault(&o) && run.MayBeFallback(&o) }) {
+	if !slices.ContainsFunc(shown, func(o history.Operation) bool { return hasFault(&o) && run.MayBeFallback(&o) }) {
 		return false
 	}
 	if f.Plan.Tier != plan.Stepped {
@@ -137,7 +138,7 @@ func (t *Totals) noteFallbacks(r *run.Result) {
 func causesOfFallback() []model.Cause { return []model.Cause{model.StoreError, model.Shutdown} }
 
 // withAnswersAfter puts the answers after one cause back into the history. It returns nil if there are none.
-func withAnswersAfter(cause model.Cause, r *run.Result) (answered *model.History) {
+func withAnswersAfter(cause model.Cause, r *run.Result) (answered *history.History) {
 	for id, answer := range r.Unjudged {
 		if harm.CauseOfFault(r.History, &r.History.Operations[id-1]) != cause {
 			continue

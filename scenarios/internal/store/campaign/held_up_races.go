@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -123,11 +124,11 @@ func (g *Campaign) timedCalls(r *run.Result) (calls intime.Calls) {
 	return calls
 }
 
-func endsClaim(o *model.Operation) bool {
+func endsClaim(o *history.Operation) bool {
 	return slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CompleteResult, model.Release}, o.Kind)
 }
 
-func mayGetLease(o *model.Operation) bool {
+func mayGetLease(o *history.Operation) bool {
 	if o.Kind.Claims() {
 		return o.Granted()
 	}

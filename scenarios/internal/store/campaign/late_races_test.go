@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -13,11 +14,11 @@ import (
 // raceOfTwoBegins is a run whose plan wanted the second Begin within the first one's lease of a second.
 func raceOfTwoBegins(delay time.Duration, fault plan.Fault) *run.Result {
 	const start = model.Instant(1)
-	granted := model.Answer{Outcome: model.OK, Yes: true}
+	granted := history.Answer{Outcome: model.OK, Yes: true}
 	return &run.Result{
 		Taken: []plan.Step{{Worker: 1}, {Worker: 2, Fault: fault}},
 		Steps: []int{0, 1},
-		History: &model.History{Operations: []model.Operation{
+		History: &history.History{Operations: []history.Operation{
 			{Worker: 1, Kind: model.Begin, Call: 1, Return: 2, Now: start, Lease: time.Second, Answer: granted},
 			{Worker: 2, Kind: model.Begin, Call: 3, Return: 4, Now: start.Add(delay)},
 		}},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/handwritten"
@@ -76,7 +77,7 @@ func (w *lockWait) lead(x *run.Execution, take func(...plan.Step) bool) {
 	}
 }
 
-func (w *lockWait) describe(claim *model.Operation, serverClock bool) string {
+func (w *lockWait) describe(claim *history.Operation, serverClock bool) string {
 	left := claim.Answer.LeaseUntil.Sub(w.released)
 	left = min(max(left, 0), claim.Lease).Round(time.Millisecond)
 	waited := w.LeaseEnd[0].By.Round(time.Millisecond)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -21,11 +21,11 @@ func doubtAboutError(f *diagnose.Failure) string {
 	for i := range excused.Operations {
 		if o := &excused.Operations[i]; hasFailed(*o) && o.Fault == 0 {
 			o.Fault = len(excused.Faults) + 1
-			excused.Faults = append(excused.Faults, model.Fault{ID: o.Fault, Name: "slow", Worker: o.Worker, From: o.Call, To: o.Return})
+			excused.Faults = append(excused.Faults, history.Fault{ID: o.Fault, Name: "slow", Worker: o.Worker, From: o.Call, To: o.Return})
 		}
 	}
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
-	shown = slices.DeleteFunc(shown, func(o model.Operation) bool { return !hasFailed(o) || o.Fault != 0 })
+	shown = slices.DeleteFunc(shown, func(o history.Operation) bool { return !hasFailed(o) || o.Fault != 0 })
 	if len(shown) == 0 || new(checker.Judge).Judge(&excused).Verdict == checker.Violated {
 		return ""
 	}

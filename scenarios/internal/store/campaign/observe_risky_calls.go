@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -26,7 +27,7 @@ import (
 // observeRiskyCalls sets the harmless calls of the target.
 func (g *Campaign) observeRiskyCalls(ctx context.Context, total *Totals, _ time.Time) error {
 	g.Target.Harmless, g.Target.RepliesForRecord = nil, nil
-	var harmless []model.HarmlessCall
+	var harmless []history.HarmlessCall
 	replies := map[model.Kind][]string{}
 	for _, risky := range handwritten.ObservedRisks(g.Planner.Profile) {
 		seen, err := g.playInTime(ctx, total, risky)
@@ -60,7 +61,7 @@ func (g *Campaign) playInTime(ctx context.Context, total *Totals, risky handwrit
 // playedSteps has the calls of a plan by their step. A step that made no call has none.
 type playedSteps struct {
 	contract model.Contract
-	calls    map[int]*model.Operation
+	calls    map[int]*history.Operation
 	requests map[int][]*instance.Stop // nil: the store has no server
 }
 
@@ -83,7 +84,7 @@ func (g *Campaign) traceAlone(ctx context.Context, p *plan.Plan) (seen playedSte
 		return seen, err
 	}
 	r := played.Result
-	seen = playedSteps{g.Planner.Profile.Contract, map[int]*model.Operation{}, requests}
+	seen = playedSteps{g.Planner.Profile.Contract, map[int]*history.Operation{}, requests}
 	for i, step := range r.Steps {
 		seen.calls[step] = &r.History.Operations[i]
 	}
@@ -91,8 +92,8 @@ func (g *Campaign) traceAlone(ctx context.Context, p *plan.Plan) (seen playedSte
 }
 
 // harmless lists a call only if it was harmless each time that it found such a record.
-func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []model.HarmlessCall) {
-	harmful := map[model.Found]bool{}
+func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []history.HarmlessCall) {
+	harmful := map[history.Found]bool{}
 	for _, r := range risky {
 		if harmful[r.Finds] {
 			continue
@@ -103,7 +104,7 @@ func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []model.Harm
 		if harmful[r.Finds] {
 			continue
 		}
-		seen := model.HarmlessCall{Kind: s.calls[r.Step].Kind, Finds: r.Finds}
+		seen := history.HarmlessCall{Kind: s.calls[r.Step].Kind, Finds: r.Finds}
 		if !slices.Contains(calls, seen) {
 			calls = append(calls, seen)
 		}
@@ -114,11 +115,11 @@ func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []model.Harm
 // repliesForRecord returns the replies that a completion gets only if it finds a record, by the kind of completion.
 func (s playedSteps) repliesForRecord(risky []handwritten.RiskyCall) map[model.Kind][]string {
 	withoutRecord := slices.IndexFunc(risky, func(r handwritten.RiskyCall) bool {
-		return r.Finds == model.FoundNothing && s.isAsIntended(r)
+		return r.Finds == history.FoundNothing && s.isAsIntended(r)
 	})
 	byKind := map[model.Kind][]string{}
 	for _, r := range risky {
-		findsClaim := r.Finds != model.FoundNothing && r.Finds != model.FoundDone
+		findsClaim := r.Finds != history.FoundNothing && r.Finds != history.FoundDone
 		if !findsClaim || !s.isAsIntended(r) || !s.didNoHarm(r) {
 			continue
 		}
@@ -143,7 +144,7 @@ func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
 	if !proof.Granted() || call.Fault != 0 {
 		return false
 	}
-	if r.Finds == model.FoundNothing && slices.ContainsFunc(s.requests[r.Step], updatesRow) {
+	if r.Finds == history.FoundNothing && slices.ContainsFunc(s.requests[r.Step], updatesRow) {
 		return false // the record has expired, but its row is still there
 	}
 	if r.IsUnclaimed {
@@ -156,7 +157,7 @@ func (s playedSteps) isAsIntended(r handwritten.RiskyCall) bool {
 // outlastedLease reports whether the claim of a successor may have expired before the call could find it.
 func (s playedSteps) outlastedLease(r handwritten.RiskyCall) bool {
 	call, takeover := s.calls[r.Step], s.calls[r.Proof]
-	if r.Finds != model.FoundSuccessor || call == nil || takeover == nil {
+	if r.Finds != history.FoundSuccessor || call == nil || takeover == nil {
 		return false
 	}
 	return takeover.Granted() && returnedAt(call).Sub(calledAt(takeover)) >= s.certainly(takeover.Lease)
@@ -208,6 +209,6 @@ func updatesRow(s *instance.Stop) bool {
 }
 
 // calledAt and returnedAt return the server's time if its clock decides, and otherwise the caller's.
-func calledAt(o *model.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }
+func calledAt(o *history.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }
 
-func returnedAt(o *model.Operation) model.Instant { return cmp.Or(o.ReturnedAt, o.Now) }
+func returnedAt(o *history.Operation) model.Instant { return cmp.Or(o.ReturnedAt, o.Now) }

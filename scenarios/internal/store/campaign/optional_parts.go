@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -22,7 +23,7 @@ func optionalParts(c model.Contract) []target.Optional {
 	}
 	parts = append(parts,
 		target.Optional{Name: "an unusual result", In: has(hasUnusualResult)},
-		target.Optional{Name: "another payload", In: has(func(o *model.Operation) bool { return o.Payload > 1 })})
+		target.Optional{Name: "another payload", In: has(func(o *history.Operation) bool { return o.Payload > 1 })})
 	for _, call := range []struct {
 		name string
 		kind model.Kind
@@ -34,7 +35,7 @@ func optionalParts(c model.Contract) []target.Optional {
 	}
 	parts = append(parts,
 		target.Optional{Name: "a crash of the server", In: hasKind(model.ServerCrash)},
-		target.Optional{Name: "a failing effect", In: has(func(o *model.Operation) bool { return o.EffectFailed })},
+		target.Optional{Name: "a failing effect", In: has(func(o *history.Operation) bool { return o.EffectFailed })},
 		target.Optional{Name: "a fault in a call", InAllChaos: true, In: has(hasFault)},
 		target.Optional{Name: "a completion with a stale claim", In: completesStaleClaim},
 	)
@@ -52,9 +53,9 @@ func secondWorker() target.Optional {
 	return target.Optional{Name: "a second worker at an unfinished message", InAllChaos: true, In: hasSecondWorker}
 }
 
-func hasSecondWorker(calls []*model.Operation) bool {
+func hasSecondWorker(calls []*history.Operation) bool {
 	for i, claim := range calls {
-		comesTooEarly := func(next *model.Operation) bool { return findsUnfinished(claim, next, calls) }
+		comesTooEarly := func(next *history.Operation) bool { return findsUnfinished(claim, next, calls) }
 		if claim.Granted() && slices.ContainsFunc(calls[i+1:], comesTooEarly) {
 			return true
 		}
@@ -63,32 +64,32 @@ func hasSecondWorker(calls []*model.Operation) bool {
 }
 
 // findsUnfinished reports whether the next call asks for the message before the worker of the claim has completed or released it.
-func findsUnfinished(claim, next *model.Operation, calls []*model.Operation) bool {
-	return next.Kind.Claims() && !slices.ContainsFunc(calls, func(end *model.Operation) bool {
+func findsUnfinished(claim, next *history.Operation, calls []*history.Operation) bool {
+	return next.Kind.Claims() && !slices.ContainsFunc(calls, func(end *history.Operation) bool {
 		endsClaim := (completes(end.Kind) || end.Kind == model.Release) && end.Answer.Outcome == model.OK
 		isBetween := claim.Return < end.Call && end.Return < next.Call
 		return endsClaim && end.Worker == claim.Worker && isBetween
 	})
 }
 
-func has(matches func(*model.Operation) bool) func([]*model.Operation) bool {
-	return func(calls []*model.Operation) bool { return slices.ContainsFunc(calls, matches) }
+func has(matches func(*history.Operation) bool) func([]*history.Operation) bool {
+	return func(calls []*history.Operation) bool { return slices.ContainsFunc(calls, matches) }
 }
 
-func hasKind(kind model.Kind) func([]*model.Operation) bool {
-	return has(func(o *model.Operation) bool { return o.Kind == kind })
+func hasKind(kind model.Kind) func([]*history.Operation) bool {
+	return has(func(o *history.Operation) bool { return o.Kind == kind })
 }
 
-func hasUnusualKey() func([]*model.Operation) bool {
+func hasUnusualKey() func([]*history.Operation) bool {
 	ordinary := regexp.MustCompile(`^(\d+-)?m\d+(-\d+)?$`)
-	return has(func(o *model.Operation) bool {
+	return has(func(o *history.Operation) bool {
 		return o.Kind.Keyed() && (o.Key.Consumer != "orders" || !ordinary.MatchString(o.Key.ID))
 	})
 }
 
-func hasFault(o *model.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 }
+func hasFault(o *history.Operation) bool { return o.Fault != 0 || o.Unreachable != 0 }
 
-func hasUnusualResult(o *model.Operation) bool {
+func hasUnusualResult(o *history.Operation) bool {
 	const maxUsualBytes = 1 << 10
 	return o.HasResult && (!strings.HasPrefix(o.Result, `{"claim"`) || len(o.Result) > maxUsualBytes)
 }
@@ -101,9 +102,9 @@ func completes(k model.Kind) bool {
 	return false
 }
 
-func completesStaleClaim(calls []*model.Operation) bool {
-	return slices.ContainsFunc(calls, func(o *model.Operation) bool {
-		isSuccessor := func(next *model.Operation) bool {
+func completesStaleClaim(calls []*history.Operation) bool {
+	return slices.ContainsFunc(calls, func(o *history.Operation) bool {
+		isSuccessor := func(next *history.Operation) bool {
 			isBetween := o.Claim < next.ID && next.ID < o.ID
 			return next.Granted() && isBetween && next.Return < o.Return
 		}
@@ -112,8 +113,8 @@ func completesStaleClaim(calls []*model.Operation) bool {
 }
 
 // afterLease looks for a call that came after the end of an open claim's lease. For a completion, only its worker's claim counts.
-func afterLease(isRelevant func(model.Kind) bool) func([]*model.Operation) bool {
-	return func(calls []*model.Operation) bool {
+func afterLease(isRelevant func(model.Kind) bool) func([]*history.Operation) bool {
+	return func(calls []*history.Operation) bool {
 		leaseEnds := map[int]model.Instant{} // by worker
 		for _, o := range calls {
 			for worker, end := range leaseEnds {

@@ -1,6 +1,9 @@
 package campaign
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
+)
 
 // otherPayloads is what a store has done with a key that came again with another payload. The model allows both behaviours, but
 // some teams call them bugs, so the report of a pass lists them.
@@ -25,9 +28,9 @@ type keptResult struct {
 	result string
 }
 
-func (seen *otherPayloads) note(h *model.History) {
-	latest := map[model.Key]*model.Operation{} // the last call that may have changed the record
-	storedFor := map[keptResult]int{}          // the payload
+func (seen *otherPayloads) note(h *history.History) {
+	latest := map[model.Key]*history.Operation{} // the last call that may have changed the record
+	storedFor := map[keptResult]int{}            // the payload
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		before := latest[o.Key]

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -15,11 +16,11 @@ import (
 // undecided.
 func TestRunIsRepeatedAfterClockChange(t *testing.T) {
 	violated := func(clockWasSet bool) *run.Result {
-		neverClaimed := model.Operation{ID: 1, Worker: 1, Handle: 1, Kind: model.Complete, Key: model.Key{Consumer: "orders", ID: "m1"},
-			Now: model.InstantOf(time.Unix(1, 0)), Call: 1, Return: 2, Answer: model.Answer{Outcome: model.OK}}
-		return &run.Result{History: &model.History{Operations: []model.Operation{neverClaimed}}, ClockWasSet: clockWasSet}
+		neverClaimed := history.Operation{ID: 1, Worker: 1, Handle: 1, Kind: model.Complete, Key: model.Key{Consumer: "orders", ID: "m1"},
+			Now: model.InstantOf(time.Unix(1, 0)), Call: 1, Return: 2, Answer: history.Answer{Outcome: model.OK}}
+		return &run.Result{History: &history.History{Operations: []history.Operation{neverClaimed}}, ClockWasSet: clockWasSet}
 	}
-	passed := &run.Result{History: &model.History{}}
+	passed := &run.Result{History: &history.History{}}
 	for name, c := range map[string]struct {
 		results []*run.Result
 		want    checker.Verdict

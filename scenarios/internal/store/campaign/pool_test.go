@@ -7,23 +7,24 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
 func TestWhichJobCounts(t *testing.T) {
-	failed := func(v checker.Verdict, answer model.Answer) failedPlan {
-		call := model.Operation{ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"},
+	failed := func(v checker.Verdict, answer history.Answer) failedPlan {
+		call := history.Operation{ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"},
 			Now: model.InstantOf(time.Unix(1, 0)), Lease: time.Minute, Call: 1, Return: 2, Answer: answer}
 		return failedPlan{&diagnose.Failure{
-			Result:    &run.Result{History: &model.History{Operations: []model.Operation{call}}},
+			Result:    &run.Result{History: &history.History{Operations: []history.Operation{call}}},
 			Judgement: checker.Judgement{Verdict: v, Reason: &checker.Reason{Operations: []int{1}}},
 		}}
 	}
-	refusal := model.Answer{Outcome: model.OK}
+	refusal := history.Answer{Outcome: model.OK}
 	lucky, certain := failed(checker.Violated, refusal), failed(checker.Violated, refusal)
 	doubtful := failed(checker.Inconclusive, refusal)
-	outage := failed(checker.Violated, model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "EOF"})
+	outage := failed(checker.Violated, history.Answer{Outcome: model.Unknown, Refusal: history.Failed, Error: "EOF"})
 	errHarness := errors.New("no connection")
 	for name, c := range map[string]struct {
 		jobs    []error

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -280,11 +281,11 @@ func (s *pairSearch) leadWith(ctx context.Context, start *plan.Plan, o playOptio
 
 const lockWaitsGuessed = "Blocked is not set: the search guessed from time which requests wait for a lock, so it may have missed orders"
 
-func (s *pairSearch) noteLockWaits(h *model.History) {
-	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
+func (s *pairSearch) noteLockWaits(h *history.History) {
+	if slices.ContainsFunc(h.Situations, func(c history.SituationCount) bool { return c.Name == run.GuessedLockWait }) {
 		s.total.addGaps(lockWaitsGuessed)
 	}
-	if slices.ContainsFunc(h.Situations, func(c model.SituationCount) bool { return c.Name == run.AgedAfterTransaction }) {
+	if slices.ContainsFunc(h.Situations, func(c history.SituationCount) bool { return c.Name == run.AgedAfterTransaction }) {
 		s.total.addGaps("a lease or a TTL that ends while a transaction holds locks, because locked data cannot age")
 	}
 }

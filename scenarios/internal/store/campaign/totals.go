@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/output/keptplan"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -34,7 +35,7 @@ type Totals struct {
 	sweptFaults     []checker.FaultPlace // those of faultsMet that a hand-written plan has met, so that each seed has the same
 	laterPlaces     []checker.FaultPlace // of the fault sweep, at later requests than the first
 	cells           map[cellID]*checker.MatrixCell
-	witnesses       map[model.Risk]*model.History
+	witnesses       map[model.Risk]*history.History
 	fallbacks       map[model.Cause]fallbackWitness
 	blockedAfter    [][]model.Cause      // see observeBlocking
 	hidden          map[model.Cause]bool // of the violations that an earlier finding may explain
@@ -53,7 +54,7 @@ func newTotals() *Totals {
 		distinct:   map[uint64]bool{},
 		faultsMet:  map[checker.FaultPlace]int{},
 		cells:      map[cellID]*checker.MatrixCell{},
-		witnesses:  map[model.Risk]*model.History{},
+		witnesses:  map[model.Risk]*history.History{},
 		fallbacks:  map[model.Cause]fallbackWitness{},
 		hidden:     map[model.Cause]bool{},
 	}
@@ -79,8 +80,8 @@ func (t *Totals) addPlan(played *diagnose.Played, from origin) {
 	defer t.mu.Unlock()
 	h, j := played.Result.History, &played.Judgement
 	t.soFar.Counts.Add(j.Counts)
-	t.effectFailed = t.effectFailed || slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.EffectFailed })
-	t.contextEnded = t.contextEnded || slices.ContainsFunc(h.Faults, func(f model.Fault) bool { return f.Name == model.ContextCancelled })
+	t.effectFailed = t.effectFailed || slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.EffectFailed })
+	t.contextEnded = t.contextEnded || slices.ContainsFunc(h.Faults, func(f history.Fault) bool { return f.Name == history.ContextCancelled })
 	t.requestTimedOut = t.requestTimedOut || slices.ContainsFunc(h.Faults, isTimeoutOfRequest)
 	t.noteHarm(played)
 	if played.Violated() {
@@ -113,8 +114,8 @@ func (t *Totals) addPlan(played *diagnose.Played, from origin) {
 	}
 }
 
-func isTimeoutOfRequest(f model.Fault) bool {
-	return f.Name != model.ContextCancelled && strings.HasSuffix(f.Detail, model.AsTimeout)
+func isTimeoutOfRequest(f history.Fault) bool {
+	return f.Name != history.ContextCancelled && strings.HasSuffix(f.Detail, history.AsTimeout)
 }
 
 func (t *Totals) addRandom(played *diagnose.Played) {

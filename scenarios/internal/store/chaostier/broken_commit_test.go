@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
@@ -27,7 +28,7 @@ func TestHistoryShowsOutcomeOfBrokenCommit(t *testing.T) {
 			t.Setenv("EFFECTONCE_PLAN", `effectonce plan 1; worker w1 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; `+
 				`w1 commit-effect k1 amount=7 fault=`+c.fault+` request=3; end 2`)
 			r := testharness.Explore(t, servers.Postgres(t), scenarios.Plans(1))
-			h, err := model.Parse(r.History)
+			h, err := history.Parse(r.History)
 			if err != nil {
 				t.Fatal(r.Verdict, err)
 			}

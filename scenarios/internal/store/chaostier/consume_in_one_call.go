@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -38,7 +39,7 @@ func (c *chaosRun) mayFailEffect(key int) bool {
 }
 
 // settle acknowledges the message or returns it to the broker, as the consumer's answer demands.
-func (l *loop) settle(d *delivery, o *model.Operation) {
+func (l *loop) settle(d *delivery, o *history.Operation) {
 	switch {
 	case o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultBuried:
 		l.deadLetter(d)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -70,7 +71,7 @@ func pointOf(s *plan.Step) plan.Point {
 
 // call makes the call that follows a point, with the faults that the plan has there. It returns false if the worker
 // learned nothing.
-func (l *loop) call(ctx context.Context, d *delivery, after plan.Point, s plan.Step) (model.Operation, bool) {
+func (l *loop) call(ctx context.Context, d *delivery, after plan.Point, s plan.Step) (history.Operation, bool) {
 	s.Worker, s.Key = l.consumer.worker.Number, d.key
 	for i := range d.faults {
 		if f := &d.faults[i]; pointOf(f) == after {
@@ -79,7 +80,7 @@ func (l *loop) call(ctx context.Context, d *delivery, after plan.Point, s plan.S
 	}
 	ops := l.chaos.call(ctx, l.consumer, s)
 	if len(ops) == 0 {
-		return model.Operation{}, false
+		return history.Operation{}, false
 	}
 	return ops[0], ops[0].Answer.Outcome == model.OK && !ops[0].Unseen && !l.consumer.crashed
 }
@@ -222,7 +223,7 @@ func (l *loop) handlerFails(d *delivery) bool {
 
 // afterFailure makes the message a dead letter after enough attempts. Before that, every other failure releases the
 // claim for a fast retry, if the store can do that; otherwise the lease runs out.
-func (l *loop) afterFailure(ctx context.Context, d *delivery, begun *model.Operation) {
+func (l *loop) afterFailure(ctx context.Context, d *delivery, begun *history.Operation) {
 	h, settings := l.chaos.run.Sandbox.Handle(l.consumer.worker.Number), l.chaos.settings
 	switch {
 	case h.DeadLetterer != nil && settings.DeadAfter > 0 && begun.Answer.Attempts >= settings.DeadAfter:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -11,7 +12,7 @@ import (
 // explainFailures finds the environment fault behind each failed call that has no fault of its own. A handle may fail
 // for a while after the repair, because its connections are still those from before.
 func (c *chaosRun) explainFailures() {
-	c.run.Log.Do(func(h *model.History, notes []run.Note) {
+	c.run.Log.Do(func(h *history.History, notes []run.Note) {
 		for i := range h.Operations {
 			if h.Operations[i].Kind == model.ServerCrash {
 				endCallsAt(h, &h.Operations[i])
@@ -35,7 +36,7 @@ func (c *chaosRun) explainFailures() {
 }
 
 // explainReleases gives a release the network fault that it may have met, because a best-effort release reports no error.
-func (c *chaosRun) explainReleases(h *model.History, notes []run.Note) {
+func (c *chaosRun) explainReleases(h *history.History, notes []run.Note) {
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		if o.Kind != model.Release || o.Fault != 0 {
@@ -67,14 +68,14 @@ func (c *chaosRun) noteStuckWorker() {
 }
 
 func (c *chaosRun) serverCrashed() (crashed bool) {
-	c.run.Log.Do(func(h *model.History, _ []run.Note) {
-		crashed = slices.ContainsFunc(h.Operations, func(o model.Operation) bool { return o.Kind == model.ServerCrash })
+	c.run.Log.Do(func(h *history.History, _ []run.Note) {
+		crashed = slices.ContainsFunc(h.Operations, func(o history.Operation) bool { return o.Kind == model.ServerCrash })
 	})
 	return crashed
 }
 
 // endCallsAt closes the calls that were in progress when the server crashed: they can no longer take effect.
-func endCallsAt(h *model.History, crash *model.Operation) {
+func endCallsAt(h *history.History, crash *history.Operation) {
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		if o.Kind != model.External && o.Kind != model.ServerCrash && o.Answer.Outcome == model.Unknown && o.Return != 0 &&
@@ -85,12 +86,12 @@ func endCallsAt(h *model.History, crash *model.Operation) {
 }
 
 // failed reports whether a healthy store would not give this answer to a healthy caller, or might not.
-func failed(o *model.Operation) bool {
+func failed(o *history.Operation) bool {
 	return o.Kind != model.ServerCrash && o.Return != 0 && !run.Succeeded(o)
 }
 
 // causeOf is the environment fault that explains a failed call; nil: none does.
-func (c *chaosRun) causeOf(ops []model.Operation, notes []run.Note, at int) *environmentFault {
+func (c *chaosRun) causeOf(ops []history.Operation, notes []run.Note, at int) *environmentFault {
 	o := &ops[at]
 	for _, f := range slices.Backward(c.environment) {
 		if !f.breaksCalls || f.from > o.Return {
@@ -104,7 +105,7 @@ func (c *chaosRun) causeOf(ops []model.Operation, notes []run.Note, at int) *env
 }
 
 // mayStillFail reports whether a handle has not answered well since a repair, and may need more calls or time for that.
-func mayStillFail(ops []model.Operation, notes []run.Note, at int, f *environmentFault) bool {
+func mayStillFail(ops []history.Operation, notes []run.Note, at int, f *environmentFault) bool {
 	o, failures := &ops[at], 0
 	for i := at - 1; i >= 0; i-- {
 		before := &ops[i]
@@ -132,7 +133,7 @@ const failuresForGood = 5
 // failsForGood reports whether the latest calls of a worker all failed without an explanation. More rounds would not
 // change the verdict then.
 func (c *chaosRun) failsForGood() (forGood bool) {
-	c.run.Log.Do(func(h *model.History, notes []run.Note) {
+	c.run.Log.Do(func(h *history.History, notes []run.Note) {
 		forGood = slices.ContainsFunc(c.consumers, func(w *consumer) bool {
 			failures := 0
 			for i := len(h.Operations) - 1; i >= 0 && failures < failuresForGood; i-- {
@@ -151,10 +152,10 @@ func (c *chaosRun) failsForGood() (forGood bool) {
 }
 
 // periodIn is the fault's number in the history. It is added there when the first call has met it.
-func (f *environmentFault) periodIn(h *model.History) int {
+func (f *environmentFault) periodIn(h *history.History) int {
 	if f.period == 0 {
 		f.period = len(h.Faults) + 1
-		h.Faults = append(h.Faults, model.Fault{
+		h.Faults = append(h.Faults, history.Fault{
 			ID: f.period, Name: string(f.step.Fault), Worker: f.step.Worker, From: f.from, To: f.to, Detail: f.detail,
 		})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
@@ -15,7 +16,7 @@ import (
 // planResult is the report of one plan, with its history.
 type planResult struct {
 	checker.Report
-	history *model.History
+	history *history.History
 }
 
 func runPlan(t *testing.T, h scenarios.Harness, plan string) *planResult {
@@ -23,7 +24,7 @@ func runPlan(t *testing.T, h scenarios.Harness, plan string) *planResult {
 	t.Setenv("EFFECTONCE_OUT", "")
 	t.Setenv("EFFECTONCE_PLAN", plan)
 	r := testharness.Explore(t, h, scenarios.Plans(1))
-	history, err := model.Parse(r.History)
+	history, err := history.Parse(r.History)
 	if err != nil {
 		t.Fatal(r.Verdict, err)
 	}
@@ -67,7 +68,7 @@ func (p *planResult) effects(key int) (n int) {
 }
 
 // operations lists a message's operations of one kind, in order.
-func (p *planResult) operations(key int, kind model.Kind) (found []model.Operation) {
+func (p *planResult) operations(key int, kind model.Kind) (found []history.Operation) {
 	for _, o := range p.history.Operations {
 		if o.Key.ID == messageID(key) && o.Kind == kind {
 			found = append(found, o)

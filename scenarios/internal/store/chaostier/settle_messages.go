@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -94,14 +95,14 @@ func (c *chaosRun) takeQuietRounds(ctx context.Context, latest int) error {
 
 // operations counts the operations so far.
 func (c *chaosRun) operations() (n int) {
-	c.run.Log.Do(func(h *model.History, _ []run.Note) { n = len(h.Operations) })
+	c.run.Log.Do(func(h *history.History, _ []run.Note) { n = len(h.Operations) })
 	return n
 }
 
 // everyCallFailed reports whether the server was called after the given number of operations, and no call succeeded.
 func (c *chaosRun) everyCallFailed(since int) bool {
 	failed, succeeded := 0, 0
-	c.run.Log.Do(func(h *model.History, notes []run.Note) {
+	c.run.Log.Do(func(h *history.History, notes []run.Note) {
 		for i := since; i < len(h.Operations); i++ {
 			switch o := &h.Operations[i]; {
 			case o.Kind == model.External || o.Kind == model.ServerCrash || o.Return == 0:

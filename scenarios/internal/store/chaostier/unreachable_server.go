@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -16,12 +17,12 @@ type outage struct {
 	from, to int64
 }
 
-func (t *outage) covers(o *model.Operation) bool {
+func (t *outage) covers(o *history.Operation) bool {
 	return t.from != 0 && t.from < o.Call && o.Return < t.to && (t.every || slices.Contains(t.workers, o.Worker))
 }
 
 // noteUnreachable notes the answers that a store gave while its server could not be reached.
-func (c *chaosRun) noteUnreachable(h *model.History) {
+func (c *chaosRun) noteUnreachable(h *history.History) {
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		if !o.Known() || o.Kind == model.External || o.Kind == model.ServerCrash {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -64,7 +65,7 @@ func (c *chaosRun) start(ctx context.Context, h *consumer, batch []delivery, pru
 }
 
 // call has a worker make one call. It returns nil if the worker could not make it, or learned nothing of it.
-func (c *chaosRun) call(ctx context.Context, h *consumer, steps ...plan.Step) []model.Operation {
+func (c *chaosRun) call(ctx context.Context, h *consumer, steps ...plan.Step) []history.Operation {
 	wrongClock := c.setClock(h)
 	c.run.Sandbox.Handle(h.worker.Number).SetClock(h.worker)
 	called, err := c.run.Call(ctx, h.worker, steps, -1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -76,7 +77,7 @@ func (r *Shrinker) dropFaults(ctx context.Context) {
 }
 
 // violatedOperation is the operation whose answer shows the violation.
-func (r *Shrinker) violatedOperation() *model.Operation {
+func (r *Shrinker) violatedOperation() *history.Operation {
 	return &r.best.Result.History.Operations[r.shownBy()-1]
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -28,17 +30,17 @@ type Culprit struct {
 
 // inquiry is the search for the culprit of one reason.
 type inquiry struct {
-	history    *model.History
+	history    *history.History
 	reason     *checker.Reason
 	statements statements
-	wrong      *model.Operation   // the call that the checker has named
-	earlier    []*model.Operation // the other shown calls that began before the wrong one returned
+	wrong      *history.Operation   // the call that the checker has named
+	earlier    []*history.Operation // the other shown calls that began before the wrong one returned
 	// passesWithout reports whether the plan passes without some calls.
 	passesWithout func(operations []int) bool
 }
 
 // FindCulprit returns the culprit of a reason. shown are the statements of the reason's operations, in the server's order.
-func FindCulprit(h *model.History, r *checker.Reason, shown []run.Statement, passesWithout func(operations []int) bool) Culprit {
+func FindCulprit(h *history.History, r *checker.Reason, shown []run.Statement, passesWithout func(operations []int) bool) Culprit {
 	if r.WrongOperation == 0 {
 		return Culprit{}
 	}
@@ -69,11 +71,11 @@ func (q *inquiry) orBrokenRequest(c Culprit) Culprit {
 	return c
 }
 
-func (q *inquiry) call(id int) *model.Operation { return &q.history.Operations[id-1] }
+func (q *inquiry) call(id int) *history.Operation { return &q.history.Operations[id-1] }
 
 // blockingClaim blames the claim that has kept a message from all other workers. The refusal itself was right.
 func (q *inquiry) blockingClaim() (Culprit, bool) {
-	at := slices.IndexFunc(q.earlier, (*model.Operation).Granted)
+	at := slices.IndexFunc(q.earlier, (*history.Operation).Granted)
 	if !q.wrong.Blocked || at < 0 {
 		return Culprit{}, false
 	}
@@ -143,7 +145,7 @@ func (q *inquiry) races() (races []race) {
 // lockWait names no culprit if a statement has waited for the lock of another method. Either of them may lack a condition.
 func (q *inquiry) lockWait() (Culprit, bool) {
 	for i, s := range q.statements {
-		if s.What != model.WaitsForLock {
+		if s.What != deliverylog.WaitsForLock {
 			continue
 		}
 		for _, holder := range q.statements[i:] {
@@ -225,7 +227,7 @@ func (q *inquiry) bystander() (Culprit, bool) {
 // callForNeighbour blames the only completion or release of another message, if the plan passes without it. That call has then
 // changed a record that is not its own.
 func (q *inquiry) callForNeighbour() (Culprit, bool) {
-	var ends []*model.Operation
+	var ends []*history.Operation
 	for _, o := range q.earlier {
 		if o.Return > q.wrong.Call || !o.Known() {
 			return Culprit{}, false
@@ -254,7 +256,7 @@ func (q *inquiry) callForNeighbour() (Culprit, bool) {
 	}, true
 }
 
-func (q *inquiry) shouldChangeNothing(o *model.Operation, before []*model.Operation) bool {
+func (q *inquiry) shouldChangeNothing(o *history.Operation, before []*history.Operation) bool {
 	switch {
 	case o.Kind == model.Prune:
 		return q.wrong.Granted()
@@ -267,12 +269,12 @@ func (q *inquiry) shouldChangeNothing(o *model.Operation, before []*model.Operat
 }
 
 // onlyReads reports whether a call is a lookup or a refused claim.
-func onlyReads(o *model.Operation) bool {
+func onlyReads(o *history.Operation) bool {
 	isRefusedClaim := o.Kind.Claims() && o.Known() && !o.Granted()
 	return o.Kind == model.Lookup || isRefusedClaim
 }
 
-func isAcceptedCompletion(o *model.Operation) bool {
+func isAcceptedCompletion(o *history.Operation) bool {
 	return run.MethodOf(o.Kind) == "Complete" && o.Answer.Outcome == model.OK
 }
 

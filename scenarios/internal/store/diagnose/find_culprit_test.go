@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -28,7 +29,7 @@ type timedCall struct {
 	second int
 }
 
-func historyOf(t *testing.T, calls []timedCall) *model.History {
+func historyOf(t *testing.T, calls []timedCall) *history.History {
 	t.Helper()
 	text := "effectonce history 1\nstore \"by hand\"\nscenario \"\"\nseed 0\nepoch 2024-03-01T12:00:00Z\n" +
 		"contract clock=server window=24h0m0s redelivery=12h0m0s retention=by-itself no-record=yes\ncapabilities\n"
@@ -37,7 +38,7 @@ func historyOf(t *testing.T, calls []timedCall) *model.History {
 		call := strings.Replace(fmt.Sprintf(c.text, times), `"m"`, fmt.Sprintf(`"m" now=%ds`, c.second), 1)
 		text += fmt.Sprintf("op %d w1/1 %s\n", i+1, call)
 	}
-	h, err := model.Parse(text + fmt.Sprintf("end %d\n", len(calls)))
+	h, err := history.Parse(text + fmt.Sprintf("end %d\n", len(calls)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +49,7 @@ func historyOf(t *testing.T, calls []timedCall) *model.History {
 func redisStatements(lines []string) (all []run.Statement) {
 	for _, line := range lines {
 		words := strings.SplitN(line, " ", 3)
-		s := run.Statement{What: model.Statement, IsRedis: true}
+		s := run.Statement{What: deliverylog.Statement, IsRedis: true}
 		s.Operation, _ = strconv.Atoi(words[0])
 		s.Source = words[1]
 		s.Request, s.Reply, _ = strings.Cut(words[2], " → ")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
 
@@ -17,7 +18,7 @@ import (
 // lastWriter blames that call.
 func (q *inquiry) lastWriter() (Culprit, bool) {
 	asked := q.statements.of(q.wrong.ID).work()
-	hasCrash := slices.ContainsFunc(q.earlier, func(o *model.Operation) bool { return o.Kind == model.ServerCrash })
+	hasCrash := slices.ContainsFunc(q.earlier, func(o *history.Operation) bool { return o.Kind == model.ServerCrash })
 	isOnRedis := len(asked) > 0 && asked[0].IsRedis
 	if !isOnRedis || hasCrash || !q.wrong.Kind.Claims() {
 		return Culprit{}, false
@@ -124,7 +125,7 @@ func (t ttl) String() string {
 }
 
 // explains reports whether a key with this TTL is absent, or still there, when the reader comes.
-func (t ttl) explains(isAbsent bool, writer, reader *model.Operation) bool {
+func (t ttl) explains(isAbsent bool, writer, reader *history.Operation) bool {
 	switch {
 	case t.kind == noTTL:
 		return !isAbsent

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -151,7 +152,7 @@ func isAboutTime(id model.InvariantID) bool {
 }
 
 // instants lists the instants at which a wrong answer and the record may differ, as offsets from the epoch.
-func (r *Shrinker) instants(wrong *model.Operation) []time.Duration {
+func (r *Shrinker) instants(wrong *history.Operation) []time.Duration {
 	h := r.best.Result.History
 	unit := h.Contract.WithDefaults().Precision
 	told := wrong.Answer.LeaseUntil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/shrink"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -188,7 +189,7 @@ func clearsRefusedCall(smaller, known *Failure) bool {
 		return false
 	}
 	left := smaller.Result.History.Operations
-	hasError := slices.ContainsFunc(left, func(o model.Operation) bool { return o.Answer.Outcome != model.OK })
+	hasError := slices.ContainsFunc(left, func(o history.Operation) bool { return o.Answer.Outcome != model.OK })
 	return !hasError && left[smaller.Judgement.Reason.WrongOperation-1].Answer == calls[reason.ShownBy-1].Answer
 }
 

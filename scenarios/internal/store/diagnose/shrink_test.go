@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -15,7 +16,7 @@ import (
 // runWithoutStore writes the history of a store that grants every claim, so that the second claim of a live message
 // violates ExclusiveClaim.
 func runWithoutStore(_ context.Context, p *plan.Plan, _ bool) (*run.Result, error) {
-	h := &model.History{Store: "grants every claim", Epoch: model.InstantOf(plan.Epoch), Zones: p.Zones}
+	h := &history.History{Store: "grants every claim", Epoch: model.InstantOf(plan.Epoch), Zones: p.Zones}
 	r := &run.Result{History: h}
 	now, moment, attempts := plan.Epoch, int64(0), map[model.Key]int{}
 	for at, s := range p.Steps {
@@ -25,10 +26,10 @@ func runWithoutStore(_ context.Context, p *plan.Plan, _ bool) (*run.Result, erro
 		if s.Verb != model.Begin {
 			continue
 		}
-		o := model.Operation{
+		o := history.Operation{
 			ID: len(h.Operations) + 1, Worker: s.Worker, Handle: s.Worker, Kind: s.Verb, Key: p.Keys[s.Key-1],
 			Now: model.InstantOf(now), Lease: s.Lease, Call: moment + 1, Return: moment + 2,
-			Answer: model.Answer{Outcome: model.OK, Yes: true},
+			Answer: history.Answer{Outcome: model.OK, Yes: true},
 		}
 		moment += 2
 		attempts[o.Key]++

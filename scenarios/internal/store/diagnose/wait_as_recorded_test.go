@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -17,8 +18,8 @@ func onRealClock(gone func(age time.Duration, laterClaims int) bool) func(contex
 	const callTime = 4 * time.Millisecond
 	return func(_ context.Context, p *plan.Plan, _ bool) (*run.Result, error) {
 		now := model.InstantOf(plan.Epoch)
-		h := &model.History{Epoch: now, Zones: p.Zones, Contract: model.Contract{Clock: model.ServerClock, NoRecord: true, LeaseIsRecord: true}}
-		r, claims := &run.Result{History: h}, map[int]model.Operation{}
+		h := &history.History{Epoch: now, Zones: p.Zones, Contract: model.Contract{Clock: model.ServerClock, NoRecord: true, LeaseIsRecord: true}}
+		r, claims := &run.Result{History: h}, map[int]history.Operation{}
 		for at, s := range p.Steps {
 			if !s.IsCall() {
 				now = now.Add(s.By)
@@ -26,13 +27,13 @@ func onRealClock(gone func(age time.Duration, laterClaims int) bool) func(contex
 			}
 			id := len(h.Operations) + 1
 			claim, held := claims[s.Key]
-			o := model.Operation{
+			o := history.Operation{
 				ID: id, Worker: s.Worker, Handle: s.Worker, Kind: s.Verb, Key: p.Keys[s.Key-1], Now: now, Lease: s.Lease,
 				Call: int64(3*id - 2), Return: int64(3*id - 1), CalledAt: now, ReturnedAt: now.Add(callTime),
-				Answer: model.Answer{Outcome: model.OK, Yes: !held || gone(now.Sub(claim.CalledAt), id-claim.ID-1)},
+				Answer: history.Answer{Outcome: model.OK, Yes: !held || gone(now.Sub(claim.CalledAt), id-claim.ID-1)},
 			}
 			if s.Verb == model.Complete && o.Answer.Yes {
-				o.Answer, o.Closed = model.Answer{Refusal: model.Failed, Error: "the claim is gone"}, o.Return+1
+				o.Answer, o.Closed = history.Answer{Refusal: history.Failed, Error: "the claim is gone"}, o.Return+1
 			}
 			if now = o.ReturnedAt; o.Answer.Yes {
 				claims[s.Key] = o

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/generate"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -17,7 +18,7 @@ type RiskyCalls struct {
 
 // RiskyCall says where such a call is. The numbers are indexes of the plan's steps.
 type RiskyCall struct {
-	Finds model.Found
+	Finds history.Found
 	Step  int
 	// Proof is a Begin whose grant proves that the record is as intended. Either it makes the claim that the call finds, or it
 	// shows that a message of the same age is forgotten.
@@ -69,7 +70,7 @@ func (b *riskBuilder) claim(worker, key int) int {
 }
 
 // risk lets worker 1 make a risky call on the current message.
-func (b *riskBuilder) risk(kind model.Kind, finds model.Found, proof int) {
+func (b *riskBuilder) risk(kind model.Kind, finds history.Found, proof int) {
 	b.call(1, kind)
 	b.calls = append(b.calls, RiskyCall{Finds: finds, Step: b.lastStep(), Proof: proof})
 }
@@ -92,11 +93,11 @@ func (b *riskBuilder) releasesAfterDone() {
 		b.endLease()
 		takeover := b.claim(2, ofSuccessor)
 		b.finish(2)
-		b.risk(model.Release, model.FoundDone, takeover)
+		b.risk(model.Release, history.FoundDone, takeover)
 	}
 	claim := b.claim(1, own)
 	b.finish(1)
-	b.risk(model.Release, model.FoundDone, claim)
+	b.risk(model.Release, history.FoundDone, claim)
 	b.ask()
 }
 
@@ -114,7 +115,7 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 	if b.Releases && !b.Contract.ReleasesByKey { // no worker completes after its release by key
 		claim := b.claim(1, released)
 		b.call(1, model.Release)
-		b.risk(completion, model.FoundReleased, claim)
+		b.risk(completion, history.FoundReleased, claim)
 	}
 	for _, key := range []int{warmUp, takenOver, forgotten} {
 		b.claim(1, key)
@@ -122,10 +123,10 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 	claim := b.claim(1, expired)
 	b.endLease()
 	b.endLease()
-	b.risk(completion, model.FoundExpired, claim)
+	b.risk(completion, history.FoundExpired, claim)
 	b.claim(2, warmUp) // a first takeover connects and prepares its statements, which can take most of a short lease
 	takeover := b.claim(2, takenOver)
-	b.risk(completion, model.FoundSuccessor, takeover)
+	b.risk(completion, history.FoundSuccessor, takeover)
 	for _, key := range []int{forgotten, sameAge} {
 		b.claim(2, key)
 		b.finish(2)
@@ -136,7 +137,7 @@ func (b *riskBuilder) lateCompletions(completion model.Kind) {
 		b.runJob() // a claim may only ignore the expired record
 		proof := b.claim(2, sameAge)
 		b.key = forgotten
-		b.risk(completion, model.FoundNothing, proof)
+		b.risk(completion, history.FoundNothing, proof)
 		b.ask()
 	case b.Releases && !b.HasServer:
 		b.afterSuccessorsRelease(completion)
@@ -151,7 +152,7 @@ func (b *riskBuilder) withoutClaim(anyGrant int) {
 	key := len(b.p.Keys) + 1
 	b.useMessages(key)
 	b.key = key
-	b.risk(model.Complete, model.FoundNothing, anyGrant)
+	b.risk(model.Complete, history.FoundNothing, anyGrant)
 	b.last().Claim = plan.NoClaim
 	b.calls[len(b.calls)-1].IsUnclaimed = true
 	b.ask()
@@ -165,7 +166,7 @@ func (b *riskBuilder) afterSuccessorsRelease(completion model.Kind) {
 	b.endLease()
 	takeover := b.claim(2, key)
 	b.call(2, model.Release)
-	b.risk(completion, model.FoundNothing, takeover)
+	b.risk(completion, history.FoundNothing, takeover)
 	b.ask()
 }
 

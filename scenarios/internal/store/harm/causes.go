@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -15,7 +16,7 @@ import (
 // claim that is never used for a crash.
 
 // Row returns the causes of a violation's row. small is its shrunk plan, or nil.
-func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
+func Row(h *history.History, r *checker.Reason, small *plan.Plan) []model.Cause {
 	if r.Invariant == model.KeysIndependent {
 		return []model.Cause{rows.UnusualKey}
 	}
@@ -23,7 +24,7 @@ func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
 	if small != nil && slices.ContainsFunc(small.Steps, breaksStore) { // it may have hit only the calls for other messages
 		return []model.Cause{model.StoreError}
 	}
-	var calls []*model.Operation
+	var calls []*history.Operation
 	met := causeSet{}
 	for _, id := range r.Operations {
 		o := &h.Operations[id-1]
@@ -46,7 +47,7 @@ func Row(h *model.History, r *checker.Reason, small *plan.Plan) []model.Cause {
 }
 
 // RowOfAnswer is [Row] for a wrong answer that no reason explains. Each call on its message may have led to it.
-func RowOfAnswer(h *model.History, number int) []model.Cause {
+func RowOfAnswer(h *history.History, number int) []model.Cause {
 	wrong := &h.Operations[number-1]
 	var r checker.Reason
 	for i := range h.Operations {
@@ -60,14 +61,14 @@ func RowOfAnswer(h *model.History, number int) []model.Cause {
 }
 
 // AllCauses returns what calls without a fault have met.
-func AllCauses(c model.Contract, calls []*model.Operation) []model.Cause {
+func AllCauses(c model.Contract, calls []*history.Operation) []model.Cause {
 	met := causeSet{}
 	met.addCalls(c, calls)
 	return append(met.inOrder(), circumstances(c, calls)...)
 }
 
 // CauseOfFault is empty for a call without a fault.
-func CauseOfFault(h *model.History, o *model.Operation) model.Cause {
+func CauseOfFault(h *history.History, o *history.Operation) model.Cause {
 	var fault plan.Fault
 	if id := cmp.Or(o.Fault, o.Unreachable); id != 0 {
 		fault = plan.Fault(h.Faults[id-1].Name)
@@ -122,7 +123,7 @@ func (met causeSet) addSteps(steps []plan.Step) {
 	}
 }
 
-func (met causeSet) addCalls(c model.Contract, calls []*model.Operation) {
+func (met causeSet) addCalls(c model.Contract, calls []*history.Operation) {
 	for i, o := range calls {
 		if o.Kind == model.Prune {
 			met[rows.CleanUp] = true
@@ -138,7 +139,7 @@ func (met causeSet) addCalls(c model.Contract, calls []*model.Operation) {
 }
 
 // addClaim follows one claim through the later calls.
-func (met causeSet) addClaim(c model.Contract, claim *model.Operation, later []*model.Operation) {
+func (met causeSet) addClaim(c model.Contract, claim *history.Operation, later []*history.Operation) {
 	leaseEnd := calledAt(claim).Add(claim.Lease)
 	var isCompleted, isGivenUp, hasExpired bool
 	for _, o := range later {
@@ -169,7 +170,7 @@ func (met causeSet) addClaim(c model.Contract, claim *model.Operation, later []*
 	}
 }
 
-func usesClaim(o, claim *model.Operation) bool {
+func usesClaim(o, claim *history.Operation) bool {
 	if o.Kind == model.Complete {
 		return o.Key == claim.Key && o.Worker == claim.Worker
 	}
@@ -177,13 +178,13 @@ func usesClaim(o, claim *model.Operation) bool {
 }
 
 // circumstances name the row of a violation that needs no fault, the rarest one first.
-func circumstances(c model.Contract, calls []*model.Operation) (causes []model.Cause) {
-	asking := slices.DeleteFunc(slices.Clone(calls), func(o *model.Operation) bool { return !asksForMessage(o) })
+func circumstances(c model.Contract, calls []*history.Operation) (causes []model.Cause) {
+	asking := slices.DeleteFunc(slices.Clone(calls), func(o *history.Operation) bool { return !asksForMessage(o) })
 	if len(asking) < 2 {
 		return nil
 	}
 	first, last := asking[0], asking[len(asking)-1]
-	if slices.ContainsFunc(asking, func(o *model.Operation) bool { return o.Key != first.Key || o.Others > 0 }) {
+	if slices.ContainsFunc(asking, func(o *history.Operation) bool { return o.Key != first.Key || o.Others > 0 }) {
 		causes = append(causes, rows.OtherMessage)
 	}
 	if !c.ClaimIsMark && isHeldAt(asking[1], first, calls) {
@@ -199,12 +200,12 @@ func circumstances(c model.Contract, calls []*model.Operation) (causes []model.C
 const noticeableDelay = 200 * time.Millisecond
 
 // isHeldAt reports whether a duplicate comes before the worker of a claim has finished.
-func isHeldAt(duplicate, claim *model.Operation, calls []*model.Operation) bool {
-	finishes := func(o *model.Operation) bool {
+func isHeldAt(duplicate, claim *history.Operation, calls []*history.Operation) bool {
+	finishes := func(o *history.Operation) bool {
 		return usesClaim(o, claim) && o.Kind != model.Extend && o.ID < duplicate.ID
 	}
 	return claim.Granted() && !slices.ContainsFunc(calls, finishes)
 }
 
 // calledAt returns the server's time if its clock decides, and otherwise the caller's.
-func calledAt(o *model.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }
+func calledAt(o *history.Operation) model.Instant { return cmp.Or(o.CalledAt, o.Now) }

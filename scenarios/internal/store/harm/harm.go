@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // These violations neither double, lose nor block a message by themselves.
@@ -19,7 +20,7 @@ const (
 
 // Of returns what a caller suffers who trusts the store's answers. One invariant can cause several harms, so the answer that has
 // shown the violation decides where it can.
-func Of(h *model.History, r *checker.Reason) model.Harm {
+func Of(h *history.History, r *checker.Reason) model.Harm {
 	switch r.Invariant {
 	case model.AtMostOneEffect:
 		return model.Doubled
@@ -50,11 +51,11 @@ func Of(h *model.History, r *checker.Reason) model.Harm {
 	return WrongAnswer
 }
 
-func asksForMessage(o *model.Operation) bool {
+func asksForMessage(o *history.Operation) bool {
 	return o.Kind.Claims() || o.Kind == model.ApplyOnce || o.Kind == model.Deliver
 }
 
-func isRefusal(o *model.Operation) bool {
+func isRefusal(o *history.Operation) bool {
 	if !asksForMessage(o) || o.Answer.Outcome != model.OK {
 		return false
 	}
@@ -65,7 +66,7 @@ func isRefusal(o *model.Operation) bool {
 }
 
 // ofRefusal takes a refusal without a state for "done", as most callers do.
-func ofRefusal(o *model.Operation, violated model.InvariantID) model.Harm {
+func ofRefusal(o *history.Operation, violated model.InvariantID) model.Harm {
 	saysBusy := o.Answer.State == model.Processing || (o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultInFlight)
 	switch {
 	case checker.LeadsToTwoOwners(violated): // the refusal only shows that the record has changed

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/flood"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
@@ -67,9 +68,9 @@ func New(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan) (*Execution, err
 	x.reconnected, x.barriers = make([]bool, len(p.Zones)), make([]*barrier, len(p.Zones))
 	x.Log.pending = make([]pending, len(p.Zones))
 	x.Log.notes = make([]Note, 0, len(p.Steps))
-	x.Log.history = model.History{
+	x.Log.history = history.History{
 		Store: b.Target.Name, Scenario: string(p.Tier), Epoch: model.InstantOf(x.Clock.Epoch), Contract: b.Target.Contract, Zones: p.Zones,
-		Harmless: b.Target.Harmless, Operations: make([]model.Operation, 0, len(p.Steps)),
+		Harmless: b.Target.Harmless, Operations: make([]history.Operation, 0, len(p.Steps)),
 	}
 	return x, nil
 }
@@ -97,7 +98,7 @@ func (x *Execution) Open(ctx context.Context, w *worker.Worker, cold bool) error
 		w.HandleNumber = x.handles
 		h.StartPlan(x.Plan, w, x.Sandbox.Server.Advanced())
 	}
-	x.Log.Do(func(history *model.History, _ []Note) {
+	x.Log.Do(func(history *history.History, _ []Note) {
 		if history.Capabilities == nil {
 			history.Capabilities = x.Sandbox.Target.OptionalOperations(&h.Capabilities)
 		}

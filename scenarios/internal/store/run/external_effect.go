@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
 // External requests an effect outside the store and records it. The returned error is the request's own: the handler
 // has failed then.
-func (x *Execution) External(ctx context.Context, w *worker.Worker, s *plan.Step, at int) (model.Operation, error) {
+func (x *Execution) External(ctx context.Context, w *worker.Worker, s *plan.Step, at int) (history.Operation, error) {
 	calledAt, started := x.Clock.AtCall(x.Now()), time.Now()
 	o, token := x.Log.beginExternal(w, s, at, calledAt)
 	err := x.Sandbox.ApplyExternal(ctx, s.Fault, &o, token)
@@ -23,15 +24,15 @@ func (x *Execution) External(ctx context.Context, w *worker.Worker, s *plan.Step
 	if fault != "" {
 		x.Log.addFault(fault, 0, "", &o)
 	}
-	x.Log.write([]model.Operation{o}, time.Now(), x.Sandbox.ExternalIsLocal(), true)
+	x.Log.write([]history.Operation{o}, time.Now(), x.Sandbox.ExternalIsLocal(), true)
 	return o, err
 }
 
-func (l *Log) beginExternal(w *worker.Worker, s *plan.Step, at int, called model.Instant) (model.Operation, uint64) {
+func (l *Log) beginExternal(w *worker.Worker, s *plan.Step, at int, called model.Instant) (history.Operation, uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.moment++
-	o := model.Operation{ID: len(l.history.Operations) + 1, Call: l.moment, CalledAt: called}
+	o := history.Operation{ID: len(l.history.Operations) + 1, Call: l.moment, CalledAt: called}
 	token := w.PrepareExternal(s, &o)
 	l.history.Operations = append(l.history.Operations, o)
 	l.notes = append(l.notes, Note{Step: at})

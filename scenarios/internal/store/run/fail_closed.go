@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // A store that fails closed says "busy" if its server fails. The message then comes again, as it does after an error, so no test
@@ -11,8 +12,8 @@ import (
 
 // SaysBusy reports whether a claim was refused with the state PROCESSING alone. Further fields could only come from the server, and
 // each other refusal may make the caller acknowledge the message.
-func SaysBusy(o *model.Operation) bool {
-	bare := model.Answer{Outcome: model.OK, State: model.Processing}
+func SaysBusy(o *history.Operation) bool {
+	bare := history.Answer{Outcome: model.OK, State: model.Processing}
 	return o.Kind.Claims() && o.Return != 0 && o.Answer == bare
 }
 
@@ -27,8 +28,8 @@ func (x *Execution) keepBusyCallOpen(c *call, took time.Duration) {
 	if !met.timeout && !met.outage && !isStillBroken {
 		return
 	}
-	o.Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: `"busy", which may hide an error of the server`}
+	o.Answer = history.Answer{Outcome: model.Unknown, Refusal: history.Failed, Error: `"busy", which may hide an error of the server`}
 	if met.requestMayBeDelayed {
-		o.Answer.Refusal = model.TimedOut
+		o.Answer.Refusal = history.TimedOut
 	}
 }

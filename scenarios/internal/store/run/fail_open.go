@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // A store that fails open reports success if its server fails. If the test accepts that, such an answer says nothing about the
@@ -22,7 +23,7 @@ const shortestTimeout = 10 * time.Millisecond
 // fallbacks is the state of one run. Workers use it concurrently.
 type fallbacks struct {
 	mu      sync.Mutex
-	answers map[int]model.Answer // see [Result.Unjudged]
+	answers map[int]history.Answer // see [Result.Unjudged]
 	granted map[handleAndKey]bool
 
 	outages     int // that last now
@@ -71,7 +72,7 @@ func (f *fallbacks) isReconnecting(worker int) bool {
 
 // MayBeFallback reports whether a store that fails open could give this answer without its server. A refusal or a confirmed effect
 // is none, because it would lose the message.
-func MayBeFallback(o *model.Operation) bool {
+func MayBeFallback(o *history.Operation) bool {
 	if o.Answer.Outcome != model.OK || o.Effect.ID != "" {
 		return false
 	}
@@ -125,26 +126,26 @@ func (x *Execution) setFallbackAside(c *call, took time.Duration, isOffline bool
 	f.setAside(o)
 	switch {
 	case met.requestMayBeDelayed:
-		o.Answer.Refusal = model.TimedOut
+		o.Answer.Refusal = history.TimedOut
 	case isOffline && !met.mayHaveWaited && !c.fired.fired:
 		o.Answer.Outcome = model.NotApplied
 	}
 }
 
-func (f *fallbacks) setAside(o *model.Operation) {
+func (f *fallbacks) setAside(o *history.Operation) {
 	if f.answers == nil {
-		f.answers = map[int]model.Answer{}
+		f.answers = map[int]history.Answer{}
 		f.granted = map[handleAndKey]bool{}
 	}
 	f.answers[o.ID] = o.Answer
 	if o.Granted() {
 		f.granted[handleAndKey{o.Handle, o.Key}] = true
 	}
-	o.Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "none, but the store may have failed open"}
+	o.Answer = history.Answer{Outcome: model.Unknown, Refusal: history.Failed, Error: "none, but the store may have failed open"}
 }
 
 // unjudgedAnswers ends the run's list. It gives each of those calls a fault, because an unknown outcome without one is a violation.
-func (x *Execution) unjudgedAnswers() map[int]model.Answer {
+func (x *Execution) unjudgedAnswers() map[int]history.Answer {
 	x.fallbacks.mu.Lock()
 	defer x.fallbacks.mu.Unlock()
 	answers := x.fallbacks.answers

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -192,7 +193,7 @@ func (f *floodCaller) run(ctx context.Context, search *flood.Flood) error {
 // recordWitness adds the calls for one message to the history, so that the checker can judge them.
 func (f *floodCaller) recordWitness(m *flood.Watched) {
 	instant := func(d time.Duration) model.Instant { return model.InstantOf(f.Clock.Epoch.Add(d)) }
-	record := func(o model.Operation, from, to time.Duration) int {
+	record := func(o history.Operation, from, to time.Duration) int {
 		o.Worker, o.Handle = f.worker.Number, f.worker.HandleNumber
 		o.Key = f.key(m.Number)
 		o.Now = instant(to)
@@ -203,13 +204,13 @@ func (f *floodCaller) recordWitness(m *flood.Watched) {
 		return f.Log.addWhole(o, f.current)
 	}
 	h := f.handle
-	begin := model.Operation{Kind: model.Begin, Lease: f.lease, Answer: model.Answer{Yes: true, State: model.Processing}}
+	begin := history.Operation{Kind: model.Begin, Lease: f.lease, Answer: history.Answer{Yes: true, State: model.Processing}}
 	if h.Inbox != nil {
-		begin = model.Operation{Kind: model.ApplyOnce, Answer: model.Answer{Yes: true}}
+		begin = history.Operation{Kind: model.ApplyOnce, Answer: history.Answer{Yes: true}}
 	}
 	if !m.IsNew {
 		claim := record(begin, m.Began, m.Completed)
-		finish := model.Operation{Kind: model.Complete, Result: string(f.result(m.Number)), HasResult: h.Replays}
+		finish := history.Operation{Kind: model.Complete, Result: string(f.result(m.Number)), HasResult: h.Replays}
 		if h.Fencer != nil {
 			finish.Kind, finish.Claim = model.CompleteClaim, claim
 		}

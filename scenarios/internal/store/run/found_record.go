@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
 
@@ -20,7 +20,7 @@ func Replies(trace []*instance.Stop) string {
 }
 
 // foundRecord reports whether the replies to a completion are those that it gets only if it finds a record.
-func (x *Execution) foundRecord(o *model.Operation, trace []*instance.Stop) bool {
+func (x *Execution) foundRecord(o *history.Operation, trace []*instance.Stop) bool {
 	known := x.Sandbox.Target.RepliesForRecord[o.Kind]
 	return known != nil && slices.Contains(known, Replies(trace))
 }

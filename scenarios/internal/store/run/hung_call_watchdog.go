@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 )
 
@@ -84,7 +85,7 @@ func (x *Execution) Hangs(ctx context.Context, number int) (bool, error) {
 	}
 	if err := x.Sandbox.CheckServer(ctx); err != nil {
 		var kind model.Kind
-		x.Log.Do(func(h *model.History, _ []Note) { kind = h.Operations[id-1].Kind })
+		x.Log.Do(func(h *history.History, _ []Note) { kind = h.Operations[id-1].Kind })
 		return true, fmt.Errorf("scenarios: %s: %s of w%d did not return within %v, %w", x.Sandbox.Target.Name, kind, number, hungAfter, err)
 	}
 	return true, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -34,7 +35,7 @@ type interleaving struct {
 type gatedCall struct {
 	*instance.Call
 	call
-	answers []model.Operation // the store's goroutine writes them, even after a crash
+	answers []history.Operation // the store's goroutine writes them, even after a crash
 	err     error
 
 	endedContextAt atomic.Pointer[instance.Stop]
@@ -226,7 +227,7 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 			s.Fault, s.Request = stop.Fault, stop.Number
 			c.fired = fired{fired: true, detail: fmt.Sprintf("request %d (%s)", stop.Number, stop.Request.Name)}
 			if s.ContextTimesOut() || (s.RequestTimesOut() && stop.WhyNoTimeout() == "") {
-				c.fired.detail += model.AsTimeout
+				c.fired.detail += history.AsTimeout
 			}
 		}
 	}
@@ -237,7 +238,7 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 		s.Fault = plan.CrashWithin
 		c.fired = fired{over: quiet && c.endsInTime()}
 		for i := range c.ops {
-			c.ops[i].Answer = model.Answer{Outcome: model.Unknown, Refusal: model.Failed, Error: "the worker crashed"}
+			c.ops[i].Answer = history.Answer{Outcome: model.Unknown, Refusal: history.Failed, Error: "the worker crashed"}
 		}
 	} else {
 		c.ops, c.failed = c.answers, c.err

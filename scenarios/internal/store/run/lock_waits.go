@@ -9,6 +9,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -73,7 +74,7 @@ func Polls(c *instance.Call) bool { return search.Repeats(c.Trace()) > 2 }
 // lostConflict reports whether a call has failed in favour of another one. The message then comes again, so a store with its own
 // functions need not retry. Before the work, any error will do. After it, only a deadlock or a serialization failure does, because
 // the work is repeated. A call that ran alone has no such excuse.
-func (x *Execution) lostConflict(c *call, o *model.Operation) bool {
+func (x *Execution) lostConflict(c *call, o *history.Operation) bool {
 	if !c.handle.NeedsClaim || o.Answer.Outcome == model.OK {
 		return false
 	}

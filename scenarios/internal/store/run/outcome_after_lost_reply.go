@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // isOver reports whether a call of unknown outcome can no longer take effect. If this rule says so too early, the kit
 // accuses a correct store.
-func (x *Execution) isOver(ctx context.Context, s *plan.Step, ops []model.Operation, what fired, took time.Duration) bool {
+func (x *Execution) isOver(ctx context.Context, s *plan.Step, ops []history.Operation, what fired, took time.Duration) bool {
 	if x.Sandbox.Target.Upstream == "" {
 		return !leftToGoroutine(s, ops)
 	}
@@ -39,13 +40,13 @@ func (x *Execution) Settle(ctx context.Context) error {
 }
 
 // timedOut reports whether the store gave up waiting for the answer.
-func timedOut(ops []model.Operation) bool {
-	return slices.ContainsFunc(ops, func(o model.Operation) bool { return o.Answer.Refusal == model.TimedOut })
+func timedOut(ops []history.Operation) bool {
+	return slices.ContainsFunc(ops, func(o history.Operation) bool { return o.Answer.Refusal == history.TimedOut })
 }
 
 // leftToGoroutine reports whether a goroutine of an in-process store may still work on the call. A whole consumer is
 // trusted to wait for its goroutines: otherwise a stuck consumer could not be told from one that works on.
-func leftToGoroutine(s *plan.Step, ops []model.Operation) bool {
+func leftToGoroutine(s *plan.Step, ops []history.Operation) bool {
 	return s.Cancelled && s.Verb != model.Deliver && anyUnknown(ops) || timedOut(ops)
 }
 
@@ -54,8 +55,8 @@ func leftToGoroutine(s *plan.Step, ops []model.Operation) bool {
 func (l *Log) AnyOpen(timedOut bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.history.Operations, func(o model.Operation) bool {
-		return isOpen(&o) && (!timedOut || o.Answer.Refusal == model.TimedOut)
+	return slices.ContainsFunc(l.history.Operations, func(o history.Operation) bool {
+		return isOpen(&o) && (!timedOut || o.Answer.Refusal == history.TimedOut)
 	})
 }
 
@@ -71,6 +72,6 @@ func (l *Log) CloseOpen() {
 	}
 }
 
-func isOpen(o *model.Operation) bool {
+func isOpen(o *history.Operation) bool {
 	return o.Return != 0 && o.Answer.Outcome == model.Unknown && o.Closed == 0
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
@@ -15,8 +16,8 @@ import (
 
 // Called is what came of a call.
 type Called struct {
-	Operations []model.Operation // nil: the worker could not make the call
-	FaultFired bool              // the fault at a request
+	Operations []history.Operation // nil: the worker could not make the call
+	FaultFired bool                // the fault at a request
 }
 
 // ErrGivenUp ends a worker that the watchdog gave up.
@@ -29,8 +30,8 @@ type call struct {
 	at     int
 
 	handle  *worker.Handle
-	server  *proxy.Proxy      // nil: the store has none
-	ops     []model.Operation // nil: the worker cannot make the call
+	server  *proxy.Proxy        // nil: the store has none
+	ops     []history.Operation // nil: the worker cannot make the call
 	armed   *armed
 	before  traffic
 	started time.Time
@@ -121,8 +122,8 @@ func (x *Execution) end(ctx context.Context, c *call) (Called, error) {
 }
 
 // LatestCall returns the latest operation of a worker, or the zero one.
-func (x *Execution) LatestCall(worker int) (latest model.Operation) {
-	x.Log.Do(func(h *model.History, _ []Note) {
+func (x *Execution) LatestCall(worker int) (latest history.Operation) {
+	x.Log.Do(func(h *history.History, _ []Note) {
 		for i := len(h.Operations) - 1; i >= 0 && latest.ID == 0; i-- {
 			if h.Operations[i].Worker == worker {
 				latest = h.Operations[i]
@@ -133,10 +134,10 @@ func (x *Execution) LatestCall(worker int) (latest model.Operation) {
 }
 
 // crashBeforeCall records a call that its worker did not live to make.
-func (x *Execution) crashBeforeCall(s *plan.Step, ops []model.Operation) error {
+func (x *Execution) crashBeforeCall(s *plan.Step, ops []history.Operation) error {
 	x.Log.returned(ops, x.Clock.AtReturn(x.Now()))
 	for i := range ops {
-		ops[i].Answer = model.Answer{Outcome: model.NotApplied, Refusal: model.Failed, Error: "the worker crashed before the call"}
+		ops[i].Answer = history.Answer{Outcome: model.NotApplied, Refusal: history.Failed, Error: "the worker crashed before the call"}
 		x.Log.addFault(string(s.Fault), 0, "", &ops[i])
 	}
 	x.Log.write(ops, time.Now(), false, true)
@@ -148,7 +149,7 @@ func (x *Execution) crashBeforeCall(s *plan.Step, ops []model.Operation) error {
 func (x *Execution) nameFaults(c *call, took time.Duration) {
 	s, ops, what := &c.steps[0], c.ops, c.fired
 	// One failed effect may fail its whole batch.
-	effectFailed := slices.ContainsFunc(ops, func(o model.Operation) bool { return o.EffectFailed })
+	effectFailed := slices.ContainsFunc(ops, func(o history.Operation) bool { return o.EffectFailed })
 	if what.fired {
 		x.Log.Reach(target.RequestBroken)
 		if what.unknownProtocol {
@@ -165,7 +166,7 @@ func (x *Execution) nameFaults(c *call, took time.Duration) {
 			name = workerKilled
 		} else if name == "" && effectFailed {
 			name = string(plan.HandlerFailed)
-		} else if name == "" && (c.keptWaiting || x.lostConflict(c, o)) && o.Answer.Refusal == model.Failed {
+		} else if name == "" && (c.keptWaiting || x.lostConflict(c, o)) && o.Answer.Refusal == history.Failed {
 			name = lockHeld
 		}
 		if name != "" {
@@ -179,13 +180,13 @@ func (x *Execution) nameFaults(c *call, took time.Duration) {
 	}
 }
 
-func (x *Execution) faultOf(s *plan.Step, o *model.Operation, what fired, took time.Duration) string {
+func (x *Execution) faultOf(s *plan.Step, o *history.Operation, what fired, took time.Duration) string {
 	switch {
 	case what.fired, s.Fault.CrashesWorker():
 		return string(s.Fault)
 	case s.Cancelled && (o.Answer.Outcome != model.OK || o.Kind != model.Prune): // the count of a Prune that answered is exact
 		return string(plan.ContextCancelled)
-	case o.Answer.Refusal == model.TimedOut:
+	case o.Answer.Refusal == history.TimedOut:
 		return storeTimeout // its length is the store's choice, but how fast the call is depends on the machine
 	case !Succeeded(o) && took > x.slowAfter(o):
 		return slowCall
@@ -205,7 +206,7 @@ const (
 const UnknownProtocol = "requests told apart by quiet time"
 
 // Succeeded reports whether the caller got the result that it wanted.
-func Succeeded(o *model.Operation) bool {
+func Succeeded(o *history.Operation) bool {
 	isInFlight := o.Kind == model.Deliver && o.Answer.DeliveryResult == model.ResultInFlight
 	return o.Answer.Outcome == model.OK && !isInFlight && !SaysBusy(o)
 }
@@ -215,7 +216,7 @@ const slowLimit = 2 * time.Second
 
 // slowAfter is shorter for a consumer in real time: its own lease, which the kit does not know, may end within one
 // delivery.
-func (x *Execution) slowAfter(o *model.Operation) time.Duration {
+func (x *Execution) slowAfter(o *history.Operation) time.Duration {
 	if o.Kind == model.Deliver && x.Sandbox.Target.RealTime() {
 		c := x.Sandbox.Target.Contract.WithDefaults()
 		return max(c.ClockError, c.MinLease)
@@ -235,6 +236,6 @@ func (x *Execution) unseen(s *plan.Step) bool {
 	return s.Fault.AtRequest() && x.Sandbox.Target.Upstream == "" && !x.failsInFile(s)
 }
 
-func anyUnknown(ops []model.Operation) bool {
-	return slices.ContainsFunc(ops, func(o model.Operation) bool { return o.Answer.Outcome == model.Unknown })
+func anyUnknown(ops []history.Operation) bool {
+	return slices.ContainsFunc(ops, func(o history.Operation) bool { return o.Answer.Outcome == model.Unknown })
 }

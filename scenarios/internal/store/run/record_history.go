@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
@@ -14,7 +15,7 @@ import (
 // Log writes the history of one run. Workers use it concurrently. It is never locked during a call of the store.
 type Log struct {
 	mu      sync.Mutex
-	history model.History
+	history history.History
 	notes   []Note // by operation
 	pending []pending
 	moment  int64
@@ -58,8 +59,8 @@ func (l *Log) lockInCall() {
 }
 
 // begin gives a call its operations, one for each step. It returns nil if the worker cannot make the call.
-func (l *Log) begin(w *worker.Worker, h *worker.Handle, steps []plan.Step, at int, p pending, called model.Instant) []model.Operation {
-	ops := make([]model.Operation, len(steps))
+func (l *Log) begin(w *worker.Worker, h *worker.Handle, steps []plan.Step, at int, p pending, called model.Instant) []history.Operation {
+	ops := make([]history.Operation, len(steps))
 	l.lockInCall()
 	defer l.mu.Unlock()
 	first := len(l.history.Operations) + 1
@@ -86,7 +87,7 @@ func (l *Log) begin(w *worker.Worker, h *worker.Handle, steps []plan.Step, at in
 
 // returned notes when a call returned. It is false if the watchdog gave the worker up meanwhile: then the run goes on
 // without it, and nothing may be written any more.
-func (l *Log) returned(ops []model.Operation, at model.Instant) bool {
+func (l *Log) returned(ops []history.Operation, at model.Instant) bool {
 	l.lockInCall()
 	defer l.mu.Unlock()
 	p := &l.pending[ops[0].Worker-1]
@@ -102,7 +103,7 @@ func (l *Log) returned(ops []model.Operation, at model.Instant) bool {
 }
 
 // write puts operations that were answered into the history. over says that an unknown outcome can no longer change.
-func (l *Log) write(ops []model.Operation, answered time.Time, over, offline bool) {
+func (l *Log) write(ops []history.Operation, answered time.Time, over, offline bool) {
 	l.lockInCall()
 	defer l.mu.Unlock()
 	for i := range ops {
@@ -117,7 +118,7 @@ func (l *Log) write(ops []model.Operation, answered time.Time, over, offline boo
 }
 
 // addWhole records a call that has run alone, and returns its number.
-func (l *Log) addWhole(o model.Operation, step int) int {
+func (l *Log) addWhole(o history.Operation, step int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	o.ID, o.Call, o.Return = len(l.history.Operations)+1, l.moment+1, l.moment+2
@@ -136,25 +137,25 @@ func (l *Log) Next() int64 {
 }
 
 // Do lets a function read and change the history. Notes are by operation.
-func (l *Log) Do(do func(h *model.History, notes []Note)) {
+func (l *Log) Do(do func(h *history.History, notes []Note)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	do(&l.history, l.notes)
 }
 
 // addFault adds the period in which a fault touched an operation. request is the one that it broke; 0: none.
-func (l *Log) addFault(name string, request int, detail string, o *model.Operation) {
+func (l *Log) addFault(name string, request int, detail string, o *history.Operation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	o.Fault = len(l.history.Faults) + 1
-	l.history.Faults = append(l.history.Faults, model.Fault{ID: o.Fault, Name: name, Worker: o.Worker, Request: request, From: o.Call, To: o.Return, Detail: detail})
+	l.history.Faults = append(l.history.Faults, history.Fault{ID: o.Fault, Name: name, Worker: o.Worker, Request: request, From: o.Call, To: o.Return, Detail: detail})
 }
 
 // hadRival reports whether a Prune or another call on the same message was open at the same time as an operation that has returned.
-func (l *Log) hadRival(o *model.Operation) bool {
+func (l *Log) hadRival(o *history.Operation) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.history.Operations, func(rival model.Operation) bool {
+	return slices.ContainsFunc(l.history.Operations, func(rival history.Operation) bool {
 		overlaps := rival.Call < o.Return && (rival.End() == 0 || o.Call < rival.End())
 		return overlaps && rival.ID != o.ID && (rival.Kind == model.Prune || rival.Key == o.Key && rival.Kind != model.External)
 	})
@@ -170,5 +171,5 @@ func (l *Log) Reach(situation string) {
 			return
 		}
 	}
-	l.history.Situations = append(l.history.Situations, model.SituationCount{Name: situation, Count: 1})
+	l.history.Situations = append(l.history.Situations, history.SituationCount{Name: situation, Count: 1})
 }

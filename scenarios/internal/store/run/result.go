@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/flood"
@@ -17,7 +18,7 @@ import (
 
 // Result is what came of one run.
 type Result struct {
-	History     *model.History
+	History     *history.History
 	Steps       []int       // by operation: its step of the plan, or -1
 	ClockWasSet bool        // somebody set the machine's clock during a run that depends on it
 	Hung        bool        // a worker was given up
@@ -42,7 +43,7 @@ type Result struct {
 	// Known is a violation that [Result.Judge] has let pass, because it follows a part that the run leaves out.
 	Known *checker.Reason
 	// Unjudged has the answers that may have come from the store's fallback, by the number of their operation.
-	Unjudged map[int]model.Answer
+	Unjudged map[int]history.Answer
 	leftOut  []target.Optional
 }
 
@@ -78,7 +79,7 @@ func (x *Execution) Finish(ctx context.Context) (*Result, error) {
 	if x.Plan.Tier != plan.Stepped {
 		x.countOverlaps()
 	}
-	x.Log.Do(func(h *model.History, notes []Note) {
+	x.Log.Do(func(h *history.History, notes []Note) {
 		history := *h
 		if x.hung { // the rest of the run may still write
 			history.Operations, history.Faults, history.Situations = slices.Clone(h.Operations), slices.Clone(h.Faults), slices.Clone(h.Situations)
@@ -118,7 +119,7 @@ func (x *Execution) readEffects(ctx context.Context) error {
 	h.LedgerRead = x.Log.Next()
 	for _, a := range found {
 		if key := (model.Key{Consumer: a.Consumer, ID: a.MessageID}); ours[key] {
-			h.Effects = append(h.Effects, model.EffectRow{Key: key, Effect: a.Effect})
+			h.Effects = append(h.Effects, history.EffectRow{Key: key, Effect: a.Effect})
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 )
@@ -13,7 +14,7 @@ import (
 // ReverseDuplicates does what a team does about duplicate external effects: it reverses all but the first effect of each
 // message, by their ids. It does so twice, because a reconciliation job is run again, too. Then the balance must be as if
 // each message had one effect. It returns how many effects were reversed.
-func ReverseDuplicates(ctx context.Context, b *sandbox.Sandbox, h *model.History) (reversed int, err error) {
+func ReverseDuplicates(ctx context.Context, b *sandbox.Sandbox, h *history.History) (reversed int, err error) {
 	reverser := b.Reverser()
 	if reverser == nil {
 		return 0, nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -53,7 +54,7 @@ func (l *Log) BeginServerCrash(step int) int {
 	defer l.mu.Unlock()
 	l.moment++
 	id := len(l.history.Operations) + 1
-	l.history.Operations = append(l.history.Operations, model.Operation{ID: id, Kind: model.ServerCrash, Call: l.moment})
+	l.history.Operations = append(l.history.Operations, history.Operation{ID: id, Kind: model.ServerCrash, Call: l.moment})
 	l.notes = append(l.notes, Note{Step: step})
 	return id
 }

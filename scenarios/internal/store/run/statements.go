@@ -9,6 +9,8 @@ import (
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/deliverylog"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/sqltext"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -18,8 +20,8 @@ import (
 // Statement is a line of a failure's statements, with what the proxy knows about its request.
 type Statement struct {
 	checker.Statement
-	What           model.DeliveryStep
-	Request, Reply string // empty unless What is model.Statement
+	What           deliverylog.Step
+	Request, Reply string // empty unless What is deliverylog.Statement
 	Table          string // that an SQL statement writes; it may be unknown
 	IsRedis        bool
 	IsControl      bool // it only begins or ends a transaction
@@ -34,31 +36,31 @@ type Statement struct {
 // loggedStatement is an event at a request of a call.
 type loggedStatement struct {
 	Statement
-	event model.DeliveryEvent // Delivery is the number of the call
+	event deliverylog.Event // Delivery is the number of the call
 	at    time.Time
 }
 
 // eventTexts has the events that a failure lists between the statements.
-var eventTexts = map[model.DeliveryStep]string{
-	model.WaitsForLock:  "(waits for a lock)",
-	model.LostRequest:   "(the request is lost)",
-	model.LostReply:     "(the reply is lost)",
-	model.WorkerCrashed: "(crashes)",
+var eventTexts = map[deliverylog.Step]string{
+	deliverylog.WaitsForLock:  "(waits for a lock)",
+	deliverylog.LostRequest:   "(the request is lost)",
+	deliverylog.LostReply:     "(the reply is lost)",
+	deliverylog.WorkerCrashed: "(crashes)",
 }
 
 // statementsOf returns a function that notes the requests of a call.
-func (l *Log) statementsOf(o model.Operation) func(instance.Event) {
+func (l *Log) statementsOf(o history.Operation) func(instance.Event) {
 	return func(e instance.Event) {
-		if e.What != model.Statement && eventTexts[e.What] == "" {
+		if e.What != deliverylog.Statement && eventTexts[e.What] == "" {
 			return
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		s := loggedStatement{at: e.At}
 		s.What, s.Text = e.What, eventTexts[e.What]
-		s.event = model.DeliveryEvent{Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What}
+		s.event = deliverylog.Event{Message: 1, Delivery: o.ID, Worker: o.Worker, What: e.What}
 		detail := e.Detail
-		if e.What == model.Statement {
+		if e.What == deliverylog.Statement {
 			detail = withTTLs(detail, e.Stop.Request)
 			s.describe(&o, detail, e.Stop)
 			l.numbers.Describe(&s.event, e.Stop)
@@ -88,7 +90,7 @@ func withTTLs(detail string, r *proxy.Request) string {
 	return strings.Join(commands, "; ") + detail[len(masked):]
 }
 
-func (s *Statement) describe(o *model.Operation, detail string, stop *instance.Stop) {
+func (s *Statement) describe(o *history.Operation, detail string, stop *instance.Stop) {
 	r := stop.Request
 	s.Request, s.Reply, _ = strings.Cut(detail, " → ")
 	s.IsRedis = r.Protocol == proxy.Redis
@@ -136,7 +138,7 @@ func (l *Log) sortedStatements(ofOtherRun ...Statement) (statements []Statement)
 	hasTransaction := slices.ContainsFunc(l.statements, func(s loggedStatement) bool {
 		return s.event.Transaction > 0 || request.Verb(s.Request) == "WATCH"
 	})
-	var requests model.DeliveryLog
+	var requests deliverylog.Log
 	var sent callsite.Requests
 	for i, s := range l.statements {
 		requests.Events = append(requests.Events, s.event)

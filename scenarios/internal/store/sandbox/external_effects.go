@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -57,7 +58,7 @@ var errConnection = errors.New("the connection to the external system broke")
 
 // ApplyExternal requests an external effect over a connection that may lose the request or the reply, and fills in the
 // answer.
-func (b *Sandbox) ApplyExternal(ctx context.Context, lost plan.Fault, o *model.Operation, token uint64) error {
+func (b *Sandbox) ApplyExternal(ctx context.Context, lost plan.Fault, o *history.Operation, token uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout.OfCall)
 	defer cancel()
 	var err error
@@ -70,7 +71,7 @@ func (b *Sandbox) ApplyExternal(ctx context.Context, lost plan.Fault, o *model.O
 		err = errConnection
 	}
 	if err != nil {
-		o.Answer = model.Answer{Outcome: model.OutcomeOf(err), Error: secrets.Hide(err.Error()), Refusal: worker.RefusalOf(err)}
+		o.Answer = history.Answer{Outcome: model.OutcomeOf(err), Error: secrets.Hide(err.Error()), Refusal: worker.RefusalOf(err)}
 		return err
 	}
 	o.Answer.Outcome = model.OK

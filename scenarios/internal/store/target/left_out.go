@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -16,7 +17,7 @@ type Optional struct {
 	// InAllChaos says that nearly every plan of the chaos tier has this part.
 	InAllChaos bool
 	// In reports whether the calls on one message have this part.
-	In func(calls []*model.Operation) bool
+	In func(calls []*history.Operation) bool
 	// Invariant limits the part to the violations of that invariant by a call of the kind WrongCall; empty: it has all violations.
 	Invariant model.InvariantID
 	WrongCall model.Kind
@@ -24,7 +25,7 @@ type Optional struct {
 
 // LeaveOut reports whether one of the parts has a violation. wrong and shown are the numbers of the call that has violated the
 // invariant, and of the last call that the violation needs.
-func LeaveOut(parts []Optional, h *model.History, id model.InvariantID, wrong, shown int) bool {
+func LeaveOut(parts []Optional, h *history.History, id model.InvariantID, wrong, shown int) bool {
 	isAboutOthers := func(part Optional) bool {
 		return part.Invariant != "" && (part.Invariant != id || part.WrongCall != h.Operations[wrong-1].Kind)
 	}
@@ -32,9 +33,9 @@ func LeaveOut(parts []Optional, h *model.History, id model.InvariantID, wrong, s
 }
 
 // FirstBefore returns the first of the parts that a message has met by the end of the operation with this number, or nil.
-func FirstBefore(parts []Optional, h *model.History, number int) *Optional {
+func FirstBefore(parts []Optional, h *history.History, number int) *Optional {
 	last := &h.Operations[number-1]
-	var calls []*model.Operation
+	var calls []*history.Operation
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		concernsMessage := o.Key == last.Key || !o.Kind.Keyed()

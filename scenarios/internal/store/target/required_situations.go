@@ -1,6 +1,9 @@
 package target
 
-import "github.com/effectonce/effectonce/model"
+import (
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/spec"
+)
 
 // RequestBroken is the situation that a fault broke a request of a call.
 const RequestBroken = "request broken by a fault"
@@ -9,11 +12,11 @@ const RequestBroken = "request broken by a fault"
 func (p Profile) RequiredSituations() []string {
 	required := p.situations()
 	if p.ClockMargin() > 0 { // no answer at the exact instant is judged
-		required &^= model.TakenOverAtTheEnd | model.RefusedBeforeTheEnd
+		required &^= spec.TakenOverAtTheEnd | spec.RefusedBeforeTheEnd
 	}
 	if p.Contract.Retention == model.ByItself || !p.Prunes {
-		required &^= model.PruneRemoved | model.PruneKeptYoung | model.PruneKeptClaim
-		required &^= model.ClaimedAgain | model.ForgottenClaimPresented // the window may last days
+		required &^= spec.PruneRemoved | spec.PruneKeptYoung | spec.PruneKeptClaim
+		required &^= spec.ClaimedAgain | spec.ForgottenClaimPresented // the window may last days
 	}
 	names := required.Names()
 	if p.HasRequests() {
@@ -23,43 +26,43 @@ func (p Profile) RequiredSituations() []string {
 }
 
 // situations returns the situations that the target's operations can reach.
-func (p Profile) situations() model.Situations {
-	const pruning = model.PruneRemoved | model.PruneKeptYoung | model.ClaimedAgain
+func (p Profile) situations() spec.Situations {
+	const pruning = spec.PruneRemoved | spec.PruneKeptYoung | spec.ClaimedAgain
 	switch p.OneCall {
 	case model.ApplyOnce:
-		return model.RedeliveryFoundDone | model.ReplyLost | model.EffectCommitted | pruning
+		return spec.RedeliveryFoundDone | spec.ReplyLost | spec.EffectCommitted | pruning
 	case model.Deliver:
-		return model.RedeliveryFoundDone | model.ReplyLost | model.EffectCommitted
+		return spec.RedeliveryFoundDone | spec.ReplyLost | spec.EffectCommitted
 	}
 	if p.Contract.ClaimIsMark {
-		return model.RedeliveryFoundDone | model.ReplyLost | pruning
+		return spec.RedeliveryFoundDone | spec.ReplyLost | pruning
 	}
-	all := model.LiveClaimRefused | model.TakenOver | model.TakenOverAtTheEnd | model.RefusedBeforeTheEnd |
-		model.RedeliveryFoundDone | model.PruneKeptClaim | model.LateCompletion | model.ReplyLost | pruning
+	all := spec.LiveClaimRefused | spec.TakenOver | spec.TakenOverAtTheEnd | spec.RefusedBeforeTheEnd |
+		spec.RedeliveryFoundDone | spec.PruneKeptClaim | spec.LateCompletion | spec.ReplyLost | pruning
 	for _, optional := range []struct {
 		offered bool
-		adds    model.Situations
+		adds    spec.Situations
 	}{
-		{p.Fences || p.CommitsEffects, model.StalePresented | model.ForgottenClaimPresented | model.CompletionRepeated},
-		{p.CommitsEffects, model.EffectCommitted},
-		{p.Rebegins, model.NonceRepeated},
-		{p.Releases, model.ReleasedTaken | model.ReleasedHeld},
-		{p.Extends, model.Extended},
-		{p.DeadLetters, model.RedeliveryFoundDead | model.Replayed},
-		{p.KeepsResults || p.Replays, model.ResultReturned},
+		{p.Fences || p.CommitsEffects, spec.StalePresented | spec.ForgottenClaimPresented | spec.CompletionRepeated},
+		{p.CommitsEffects, spec.EffectCommitted},
+		{p.Rebegins, spec.NonceRepeated},
+		{p.Releases, spec.ReleasedTaken | spec.ReleasedHeld},
+		{p.Extends, spec.Extended},
+		{p.DeadLetters, spec.RedeliveryFoundDead | spec.Replayed},
+		{p.KeepsResults || p.Replays, spec.ResultReturned},
 	} {
 		if optional.offered {
 			all |= optional.adds
 		}
 	}
 	if p.Contract.NoLease || p.Contract.MaxAttempts == 1 { // a message is claimed once
-		all &^= model.TakenOver | model.TakenOverAtTheEnd | model.ReleasedTaken | model.StalePresented
+		all &^= spec.TakenOver | spec.TakenOverAtTheEnd | spec.ReleasedTaken | spec.StalePresented
 	}
 	if p.Contract.ReleasesAtOnce {
-		all &^= model.ReleasedHeld
+		all &^= spec.ReleasedHeld
 	}
 	if p.Contract.LeaseIsRecord { // an expired claim leaves no record, and a takeover starts a new one
-		all &^= model.StalePresented | model.LateCompletion
+		all &^= spec.StalePresented | spec.LateCompletion
 	}
 	return all
 }

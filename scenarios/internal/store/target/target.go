@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // Target is the store, inbox or consumer under test. It is the harness, with the questions that the kit asks about it.
@@ -19,7 +20,7 @@ type Target struct {
 	// LeftOut are the parts that earlier findings need. A violation that follows one of them does not count again.
 	LeftOut []Optional
 	// Harmless are the risky calls that need no excuse in this store.
-	Harmless []model.HarmlessCall
+	Harmless []history.HarmlessCall
 	// RepliesForRecord are what the server says to a completion only if that finds a record.
 	RepliesForRecord map[model.Kind][]string
 	// Ages says that plans make the server's data older instead of waiting. So much of each clock step is Awaited all the same.

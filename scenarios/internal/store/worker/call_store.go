@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -28,7 +29,7 @@ func ContextOf(ctx context.Context, s *plan.Step) (context.Context, context.Canc
 }
 
 // Call makes one call and fills in the answers. Several steps are the messages of one batch.
-func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []model.Operation) error {
+func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []history.Operation) error {
 	if h.process != nil {
 		return h.process.call(ctx, steps, ops, w.clock.Epoch)
 	}
@@ -46,7 +47,7 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 		a := &ops[i].Answer
 		a.Outcome = h.target.OutcomeOf(err)
 		if a.Outcome != model.OK {
-			*a = model.Answer{Outcome: a.Outcome, Error: secrets.Hide(err.Error()), Refusal: RefusalOf(err)}
+			*a = history.Answer{Outcome: a.Outcome, Error: secrets.Hide(err.Error()), Refusal: RefusalOf(err)}
 		}
 	}
 	for i, effect := range failing {
@@ -56,7 +57,7 @@ func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []m
 }
 
 // callStore calls the store's method. The answer is data; a panic of the store is not recovered.
-func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *model.Operation) error {
+func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *history.Operation) error {
 	now := w.clock.ForStore(o.Now).In(w.zone)
 	c := h.spare.Swap(nil)
 	if c == nil { // this is the first call, or another one has not returned yet
@@ -85,14 +86,14 @@ func (w *Worker) callStore(ctx context.Context, s *plan.Step, h *Handle, o *mode
 	err := h.call(ctx, c)
 	w.Meeting.exit()
 	if err == nil {
-		o.Answer = model.Answer{Yes: c.Yes, Count: c.Count, DeliveryResult: c.Delivered}
+		o.Answer = history.Answer{Yes: c.Yes, Count: c.Count, DeliveryResult: c.Delivered}
 		o.Answer.SetRecord(c.Record)
 	}
 	h.spare.Store(c)
 	return err
 }
 
-func deliverBatch(ctx context.Context, h *Handle, ops []model.Operation) error {
+func deliverBatch(ctx context.Context, h *Handle, ops []history.Operation) error {
 	batch := make([]model.Message, len(ops))
 	for i := range ops {
 		batch[i] = target.Message(ops[i].Key, ops[i].Delivery, ops[i].Effect)
@@ -117,21 +118,21 @@ func deliverBatch(ctx context.Context, h *Handle, ops []model.Operation) error {
 const queryCanceled = "57014"
 
 // RefusalOf classifies the error of a call.
-func RefusalOf(err error) model.Refusal {
+func RefusalOf(err error) history.Refusal {
 	var network net.Error
 	var server interface{ SQLState() string }
 	switch {
 	case errors.Is(err, model.ErrFenced):
-		return model.Fenced
+		return history.Fenced
 	case errors.Is(err, model.ErrNotFound):
-		return model.NotFound
+		return history.NotFound
 	case errors.Is(err, model.ErrRefused):
-		return model.Refused
+		return history.Refused
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &network) && network.Timeout(),
 		errors.As(err, &server) && server.SQLState() == queryCanceled:
-		return model.TimedOut
+		return history.TimedOut
 	}
-	return model.Failed
+	return history.Failed
 }
 
 // fencingToken is a claim's token as a number. A store without numeric tokens has the number of attempts instead.

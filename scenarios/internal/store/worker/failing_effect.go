@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -40,7 +41,7 @@ func (handlerError) Error() string { return "the handler failed, as planned" }
 func (e handlerError) AfterWrite() bool { return e.afterWrite }
 
 // failEffects returns a context in which the effects fail as the steps say, and those effects by their index.
-func failEffects(ctx context.Context, steps []plan.Step, ops []model.Operation) (context.Context, map[int]*failingEffect) {
+func failEffects(ctx context.Context, steps []plan.Step, ops []history.Operation) (context.Context, map[int]*failingEffect) {
 	var failing map[int]*failingEffect
 	for i := range steps {
 		s := &steps[i]

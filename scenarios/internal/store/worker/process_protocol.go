@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -108,7 +109,7 @@ func (c *Process) pruneAll(ctx context.Context) bool { return c.done(ctx, timeou
 var ErrKilled = errors.New("worker killed")
 
 // call makes a call in the process and reads its answers.
-func (c *Process) call(_ context.Context, steps []plan.Step, ops []model.Operation, epoch time.Time) error {
+func (c *Process) call(_ context.Context, steps []plan.Step, ops []history.Operation, epoch time.Time) error {
 	lines := make([]string, len(steps))
 	for i := range steps {
 		lines[i] = steps[i].Line()
@@ -118,13 +119,13 @@ func (c *Process) call(_ context.Context, steps []plan.Step, ops []model.Operati
 		c.lost.Store(true)
 		if c.endWanted.Load() {
 			for i := range ops {
-				ops[i].Answer = model.Answer{Outcome: model.Unknown, Error: ErrKilled.Error(), Refusal: model.Failed}
+				ops[i].Answer = history.Answer{Outcome: model.Unknown, Error: ErrKilled.Error(), Refusal: history.Failed}
 			}
 			return ErrKilled
 		}
 		return c.crashed()
 	}
-	printed := model.History{Epoch: model.InstantOf(epoch)}
+	printed := history.History{Epoch: model.InstantOf(epoch)}
 	answers := plan.SplitLines(answer)
 	if len(answers) != len(ops) {
 		return fmt.Errorf("worker: process w%d answered %d operations instead of %d", c.worker, len(answers), len(ops))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -200,9 +201,9 @@ func (s *server) call(text string) error {
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.IsCall() || s.Verb == model.External }) {
 		return errors.New("a step is no call of the store")
 	}
-	ops := make([]model.Operation, len(p.Steps))
+	ops := make([]history.Operation, len(p.Steps))
 	for i := range ops {
-		ops[i] = model.Operation{ID: first + i, Call: 1, Return: 2}
+		ops[i] = history.Operation{ID: first + i, Call: 1, Return: 2}
 		if !s.worker.Prepare(&p.Steps[i], s.handle, &ops[i]) {
 			return errors.New("the worker cannot make this call")
 		}
@@ -216,7 +217,7 @@ func (s *server) call(text string) error {
 	if step.Fault == plan.NoFault || step.Fault.AtRequest() {
 		s.worker.Learn(step, &ops[0])
 	}
-	printed := model.History{Epoch: model.InstantOf(s.clock.Epoch)}
+	printed := history.History{Epoch: model.InstantOf(s.clock.Epoch)}
 	answers := make([]string, len(ops))
 	for i := range ops {
 		answers[i] = printed.PrintOperation(&ops[i])

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -74,7 +75,7 @@ func (w *Worker) presented(s *plan.Step) (claim, bool) {
 }
 
 // Learn remembers the claim that an answer brought.
-func (w *Worker) Learn(s *plan.Step, o *model.Operation) {
+func (w *Worker) Learn(s *plan.Step, o *history.Operation) {
 	if a := &o.Answer; s.Verb.Claims() && a.Outcome == model.OK && a.Yes {
 		c := claim{o.ID, o.Handle, o.Payload, a.Record(), new(atomic.Bool)}
 		w.claims[s.Key-1] = append(w.claims[s.Key-1], c)
@@ -86,7 +87,7 @@ func (w *Worker) Learn(s *plan.Step, o *model.Operation) {
 
 // Prepare fills in the arguments of a call. It returns false if the worker cannot make the call: the store lacks the
 // method, or the worker has no claim to present. That happens in a plan that was shrunk, or drawn for another store.
-func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
+func (w *Worker) Prepare(s *plan.Step, h *Handle, o *history.Operation) bool {
 	o.Worker, o.Handle, o.Kind = w.Number, w.HandleNumber, s.Verb
 	if s.Verb.Keyed() {
 		o.Key = w.keys[s.Key-1]
@@ -154,7 +155,7 @@ func (w *Worker) Prepare(s *plan.Step, h *Handle, o *model.Operation) bool {
 }
 
 // prepareContent fills in the payload and the result. Each call of a claim has the payload of its Begin.
-func (w *Worker) prepareContent(s *plan.Step, h *Handle, o *model.Operation) {
+func (w *Worker) prepareContent(s *plan.Step, h *Handle, o *history.Operation) {
 	c, _ := w.presented(s)
 	switch {
 	case !h.Fingerprints:
@@ -171,7 +172,7 @@ func (w *Worker) prepareContent(s *plan.Step, h *Handle, o *model.Operation) {
 }
 
 // present fills in the claim. It returns false if the worker lacks the claim that the step asks for.
-func (w *Worker) present(s *plan.Step, h *Handle, o *model.Operation) bool {
+func (w *Worker) present(s *plan.Step, h *Handle, o *history.Operation) bool {
 	c, known := w.presented(s)
 	if h.BindsClaims && c.handle != w.HandleNumber {
 		return false
@@ -190,12 +191,12 @@ func (w *Worker) mayRelease(s *plan.Step, h *Handle) bool {
 }
 
 // effect is one row of the ledger. Its id names the call, so that a second effect differs from the first one.
-func (w *Worker) effect(o *model.Operation, s *plan.Step) model.Effect {
+func (w *Worker) effect(o *history.Operation, s *plan.Step) model.Effect {
 	return model.Effect{ID: fmt.Sprintf("e%d.%d %s", w.Number, o.ID, o.Key.ID), Account: "account", Amount: s.Effect}
 }
 
 // PrepareExternal fills in the request for an external effect, with the fencing token of the worker's claim.
-func (w *Worker) PrepareExternal(s *plan.Step, o *model.Operation) (token uint64) {
+func (w *Worker) PrepareExternal(s *plan.Step, o *history.Operation) (token uint64) {
 	o.Worker, o.Handle, o.Kind, o.Key = w.Number, w.HandleNumber, model.External, w.keys[s.Key-1]
 	o.Guard, o.Now = s.Guard, model.InstantOf(w.Now())
 	o.Effect = model.Effect{ID: fmt.Sprintf("x%d.%d %s", w.Number, o.ID, o.Key.ID), Account: "account", Amount: s.Effect}
