@@ -16,6 +16,8 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/checker/judge"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
@@ -246,12 +248,12 @@ func runStore(ctx context.Context, t target.Target, c *config.Config, found func
 	return g.Report(ctx, totals)
 }
 
-// Judge checks a recorded history, also that of a handler, as [checker.JudgeText] and the command ci/judge do. The history says
+// Judge checks a recorded history, also that of a handler, as [judge.Text] and the command ci/judge do. The history says
 // what the store guarantees; a contract other than the zero one replaces that, and says which keys the store may refuse.
 func Judge(recorded []byte, contract model.Contract) (checker.Report, error) {
 	text := string(recorded)
 	if reflect.ValueOf(contract).IsZero() || deliverylog.IsLog(text) {
-		return checker.JudgeText(text)
+		return judge.Text(text)
 	}
 	h, err := history.Parse(text)
 	if err != nil {
@@ -261,7 +263,7 @@ func Judge(recorded []byte, contract model.Contract) (checker.Report, error) {
 		return checker.Report{}, err
 	}
 	h.Contract = contract
-	return checker.Check(h), nil
+	return stores.Check(h), nil
 }
 
 func judgeFile(name string, harness *Harness) (checker.Report, error) {
@@ -271,7 +273,7 @@ func judgeFile(name string, harness *Harness) (checker.Report, error) {
 	}
 	if h, err := history.Parse(string(text)); err == nil && h.Store == harness.Name {
 		h.Contract.AcceptsKey = harness.Contract.AcceptsKey // the one fact that a history cannot hold
-		return checker.Check(h), nil
+		return stores.Check(h), nil
 	}
 	return Judge(text, model.Contract{})
 }

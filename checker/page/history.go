@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -112,7 +113,7 @@ func answer(h *history.History, o *history.Operation) (words, outcome string) {
 
 // addRecords follows the records, so that each call shows what its record was.
 func (t *timeline) addRecords(h *history.History, numbers map[model.Key]int) {
-	judge := checker.Judge{Timeout: searchTime}
+	judge := stores.Judge{Timeout: searchTime}
 	places := map[state]int{}
 	place := func(p spec.Possible) int {
 		s := inWords(h, p)

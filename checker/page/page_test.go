@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -40,7 +40,7 @@ end 4
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.Check(h)
+	r := stores.Check(h)
 	return &r
 }
 
@@ -152,7 +152,7 @@ func TestPageOfPass(t *testing.T) {
 	html := rendered(t, &checker.Report{
 		Store: "shop", Verdict: checker.Pass, Counts: checker.Counts{Plans: 1234, LateRedeliveries: 6, LateRepeated: 5},
 		Facts: []string{"leases"}, Missing: []string{"Burier"},
-		Stated: []report.StatedFact{{Name: report.OneUser, Line: "OneUser()"}, {Name: report.LogsDeliveries, Line: `LogsDeliveries("<b>")`}},
+		Stated: []checker.StatedFact{{Name: checker.OneUser, Line: "OneUser()"}, {Name: checker.LogsDeliveries, Line: `LogsDeliveries("<b>")`}},
 		Matrix: checker.Matrix{
 			{EffectMode: "committed", FaultClass: "clock", Guaranteed: true, Messages: 9}, {EffectMode: "unguarded", FaultClass: "clock", Messages: 9, Repeated: 2, Extra: 2},
 			{EffectMode: "committed", FaultClass: "network", NotTried: "there is no network"},

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -19,7 +20,7 @@ func judgedLog(t *testing.T, text string) (*checker.Report, *failure) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.JudgeDeliveries(l)
+	r := judge.Deliveries(l)
 	if r.Verdict != checker.Violated {
 		t.Fatalf("the verdict is %s", r.Verdict)
 	}

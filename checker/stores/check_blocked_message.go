@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
 
 // blockedMessage returns the first message that no worker could get within its dedup window; see [history.Operation.Blocked].
-func blockedMessage(rules *spec.Rules, events []spec.Event) *report.Reason {
+func blockedMessage(rules *spec.Rules, events []spec.Event) *checker.Reason {
 	at := slices.IndexFunc(events, func(e spec.Event) bool { return e.Blocked })
 	if at < 0 || rules.Accepts(model.CrashBlocksMessage) {
 		return nil

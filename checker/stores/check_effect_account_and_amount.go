@@ -3,7 +3,7 @@ package stores
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -12,7 +12,7 @@ import (
 // wrongEffect returns the first effect in the ledger that differs from the one that was committed: another account,
 // amount or message, or an ID that no call used. The number of effects per message is checked elsewhere, with the
 // calls.
-func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *report.Reason {
+func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *checker.Reason {
 	if rules.Excuses(model.BalanceKept) || len(h.Effects) == 0 {
 		return nil
 	}
@@ -40,7 +40,7 @@ func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *re
 	return nil
 }
 
-func effectReason(e *spec.Event, events []spec.Event, sentence string) *report.Reason {
+func effectReason(e *spec.Event, events []spec.Event, sentence string) *checker.Reason {
 	found := &violation{key: e.Key, event: e}
 	r := newReason(model.BalanceKept, found)
 	r.Sentence, r.Wrong = sentence, "the ledger has another effect"

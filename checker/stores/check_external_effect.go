@@ -3,14 +3,14 @@ package stores
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
 
 // repeatedExternalEffect returns the first external effect that was written twice although its guard never expires. The
 // dedup store has no part in this: the guard belongs to the other system.
-func repeatedExternalEffect(rules *spec.Rules, events []spec.Event) *report.Reason {
+func repeatedExternalEffect(rules *spec.Rules, events []spec.Event) *checker.Reason {
 	if rules.Excuses(model.AtMostOneEffect) {
 		return nil
 	}

@@ -3,7 +3,7 @@ package stores
 import (
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -118,8 +118,8 @@ func (out *Judgement) addFaultPlace(e *spec.Event, before model.State, faults []
 	switch {
 	case e.Fault > 0:
 		f := &faults[e.Fault-1]
-		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: f.Name, Request: f.Request})
+		out.FaultPlaces = append(out.FaultPlaces, checker.FaultPlace{Operation: e.Kind, State: before, Fault: f.Name, Request: f.Request})
 	case e.Unseen:
-		out.FaultPlaces = append(out.FaultPlaces, report.FaultPlace{Operation: e.Kind, State: before, Fault: history.UnseenAnswer})
+		out.FaultPlaces = append(out.FaultPlaces, checker.FaultPlace{Operation: e.Kind, State: before, Fault: history.UnseenAnswer})
 	}
 }

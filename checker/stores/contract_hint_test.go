@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -31,7 +32,7 @@ end 1
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); !strings.HasPrefix(r.Limit, want) || (r.Verdict == checker.Violated) != (want == "") {
+		if r := stores.Check(h); !strings.HasPrefix(r.Limit, want) || (r.Verdict == checker.Violated) != (want == "") {
 			t.Errorf("%s: %s, %q, want %q", text, r.Verdict, r.Limit, want)
 		}
 	}
@@ -52,7 +53,7 @@ end 2
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.Check(h)
+	r := stores.Check(h)
 	if r.Verdict != checker.Violated || len(r.Reasons) != 1 || r.Reasons[0].WrongOperation != 2 {
 		t.Errorf("want a violation at the second call only: %s", r.Explain())
 	}
@@ -65,7 +66,7 @@ func TestRepeatIsNamedOnlyIfItExplainsAnswer(t *testing.T) {
 		want  bool
 	}{{"reply-lost", model.Processing, true}, {"reply-lost", model.Done, false}, {"request-lost", model.Processing, false}, {"crash-after", model.Processing, false}} {
 		now := model.InstantOf(time.Unix(1e9, 0))
-		r := checker.Check(&history.History{
+		r := stores.Check(&history.History{
 			Epoch: now, Contract: model.Contract{NoTimes: true}, Faults: []history.Fault{{ID: 1, Name: c.fault, Worker: 1, From: 1, To: 2}},
 			Operations: []history.Operation{{
 				ID: 1, Worker: 1, Handle: 1, Kind: model.Begin, Key: model.Key{Consumer: "orders", ID: "m1"}, Now: now, Lease: time.Minute,
@@ -89,13 +90,13 @@ func TestFactOfTimeIsNamedOnlyIfHistoryPassesWithIt(t *testing.T) {
 			Answer: history.Answer{Outcome: model.OK, Yes: true, State: model.Processing, Attempts: 1, LeaseUntil: leaseUntil},
 		}
 		h := &history.History{Epoch: now, Operations: []history.Operation{claim}}
-		if hint := checker.ContractHint(h, machine); !strings.Contains(hint, want) {
+		if hint := stores.ContractHint(h, machine); !strings.Contains(hint, want) {
 			t.Errorf("got %q, want %s", hint, want)
 		}
 		falseDone := claim
 		falseDone.ID, falseDone.Key.ID, falseDone.Call, falseDone.Return, falseDone.Answer = 2, "m2", 3, 4, history.Answer{Outcome: model.OK, State: model.Done}
 		h.Operations = append(h.Operations, falseDone)
-		if hint := checker.ContractHint(h, machine); hint != "" {
+		if hint := stores.ContractHint(h, machine); hint != "" {
 			t.Errorf("got %q, but the history fails with %s, too", hint, want)
 		}
 	}

@@ -3,7 +3,7 @@ package stores
 import (
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -47,7 +47,7 @@ func (c *effectCounter) end(out *Judgement) {
 		*c = effectCounter{key: c.key}
 		return
 	}
-	one := report.Effects{Amount: c.amount, Expected: c.expected, Extra: max(c.rows-1, 0)}
+	one := checker.Effects{Amount: c.amount, Expected: c.expected, Extra: max(c.rows-1, 0)}
 	switch c.rows {
 	case 0:
 		one.None++

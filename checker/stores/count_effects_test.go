@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -20,7 +21,7 @@ func TestSecondEffectAfterExpiredClaimIsExtra(t *testing.T) {
 		h := g.parse(t)
 		for _, leaseIsRecord := range []bool{false, true} {
 			h.Contract.LeaseIsRecord, h.Contract.NoAttempts = leaseIsRecord, leaseIsRecord
-			judge := checker.Judge{ByKey: true}
+			judge := stores.Judge{ByKey: true}
 			j := judge.Judge(h)
 			if e := j.ByKey[model.Key{Consumer: "orders", ID: "m-1"}]; j.Verdict != checker.Pass || e.Extra != 1 || e.More != 1 {
 				t.Errorf("lease-is-record=%v: %s, %+v, want one message with one extra effect", leaseIsRecord, j.Verdict, e)
@@ -61,7 +62,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		judge := checker.Judge{ByKey: true}
+		judge := stores.Judge{ByKey: true}
 		j := judge.Judge(h)
 		e := j.ByKey[model.Key{Consumer: "orders", ID: "m-1"}]
 		if j.Verdict != c.want || (e.Once == 2) != (c.want == checker.Pass) || (e.More == 1) != (c.want == checker.Violated) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -73,7 +74,7 @@ fault 1 "reply-lost" worker=1 from=1 to=2
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			if r := checker.Check(h); r.Verdict != want {
+			if r := stores.Check(h); r.Verdict != want {
 				t.Errorf("%s: want %s, got %s\n%s", name, want, r.Explain(), text)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
@@ -17,7 +18,7 @@ func TestWrongAnswersAreFound(t *testing.T) {
 	testlevel.CI(t, "it judges many random histories")
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
-			var judge checker.Judge
+			var judge stores.Judge
 			changed, found := 0, 0
 			for seed := range historyCount(400) {
 				h := simulate(seed, 24, seed%3 == 0)

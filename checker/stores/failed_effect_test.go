@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestFailedCommitGivesBackOnlyItsOwnClaim(t *testing.T) {
@@ -25,7 +26,7 @@ end 4
 	const failed = `unknown refusal=failed error="declined" effect-failed fault=1`
 	const stale, own = 1, 2
 	for claim, want := range map[int]checker.Verdict{own: checker.Pass, stale: checker.Violated} {
-		r, err := checker.JudgeText(fmt.Sprintf(history, claim, failed))
+		r, err := judge.Text(fmt.Sprintf(history, claim, failed))
 		if err != nil || r.Verdict != want {
 			t.Errorf("claim #%d: want %s, got %v\n%s", claim, want, err, r.Explain())
 		}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -67,7 +67,7 @@ func relevantOperations(events []spec.Event, found *violation, together []model.
 func (f *violation) byLedger() bool { return f.otherEffect || f.lostEffect() }
 
 // addOtherMessages says that a violation needs the messages of Judge.Together. list adds their calls, too.
-func (j *Judge) addOtherMessages(r *report.Reason, list bool) {
+func (j *Judge) addOtherMessages(r *checker.Reason, list bool) {
 	e, others := &j.events[max(r.WrongOperation, r.ShownBy)-1], len(j.Together)-1
 	if r.Invariant == model.KeysIndependent || others < 1 || !slices.Contains(j.Together, e.Key) {
 		return

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 )
 
 // historyCount returns how many random histories a test judges: n, or a tenth of it with -short.
@@ -18,7 +19,7 @@ func historyCount(n int) uint64 {
 
 func TestCorrectStoreRaisesNoFalseAlarm(t *testing.T) {
 	const maxTime = 30 * time.Second
-	var judge checker.Judge
+	var judge stores.Judge
 	var judged, overlapping, undecided uint64
 	n, began := historyCount(10_000), time.Now()
 	for seed := uint64(0); seed < n && time.Since(began) < maxTime; seed++ {
@@ -51,7 +52,7 @@ func TestCorrectStoreRaisesNoFalseAlarm(t *testing.T) {
 // Without overlapping operations, both checks must find the same violation at the same operation. If they disagree, the
 // verdict is undecided.
 func TestSequentialAndConcurrentCheckAgree(t *testing.T) {
-	both := checker.Judge{CheckTwice: true}
+	both := stores.Judge{CheckTwice: true}
 	violated := 0
 	for seed := range historyCount(1_000) {
 		h := simulate(seed, 20, true)

@@ -37,7 +37,7 @@ func grantsAmongRefusals(t *testing.T, last string) *history.History {
 }
 
 func TestTwoGrantsAmongManyCalls(t *testing.T) {
-	judge := checker.Judge{Timeout: time.Second}
+	judge := stores.Judge{Timeout: time.Second}
 	for now, want := range map[string]checker.Verdict{"0s": checker.Violated, "29s": checker.Violated, "30s": checker.Pass} {
 		h := grantsAmongRefusals(t, now)
 		if r := judge.Report(h, judge.Judge(h)); r.Verdict != want {
@@ -47,7 +47,7 @@ func TestTwoGrantsAmongManyCalls(t *testing.T) {
 }
 
 func TestTwoGrantsAgreeWithPorcupine(t *testing.T) {
-	whole, found := checker.Judge{CheckTwice: true}, 0
+	whole, found := stores.Judge{CheckTwice: true}, 0
 	for seed := range historyCount(3000) {
 		h := simulate(seed, 10+int(seed%20), false)
 		if stores.HasTwoGrants(h) {

@@ -5,15 +5,15 @@ import (
 	"math"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
 )
 
-func newReason(id model.InvariantID, found *violation) *report.Reason {
-	return &report.Reason{
+func newReason(id model.InvariantID, found *violation) *checker.Reason {
+	return &checker.Reason{
 		Invariant: id, Statement: id.Statement(), Consumer: wording.Escaped(found.key.Consumer), MessageID: wording.Escaped(found.key.ID),
 		WrongOperation: found.event.ID, Symptom: symptomOf(found.event),
 	}
@@ -22,7 +22,7 @@ func newReason(id model.InvariantID, found *violation) *report.Reason {
 // reason returns the invariant whose violation explains the history, with the sentence for it. If no single invariant
 // explains the whole history, the part up to the first violation decides. If that fails too, the unexplained operation
 // decides.
-func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) *report.Reason {
+func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) *checker.Reason {
 	j.budget.left = j.budget.key
 	both := j.CheckTwice
 	j.CheckTwice = false // the verdict is final, and the many trials from here on need no second check
@@ -61,12 +61,12 @@ func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) 
 			r.Sentence += fmt.Sprintf(" %s %s (fault %d).", methodOf(found.event.Kind), did, found.event.Fault)
 		}
 	}
-	if rules.Retention == model.UntilPruned && (report.LeadsToTwoOwners(id) || id == model.AtMostOneEffect) {
+	if rules.Retention == model.UntilPruned && (checker.LeadsToTwoOwners(id) || id == model.AtMostOneEffect) {
 		r.Effects = repeatedEffects(j.events, found.key)
 	}
 	if id != model.AtMostOneEffect && len(r.Effects) > 1 {
 		r.Sentence += fmt.Sprintf(" The message had %d effects, from %s.", len(r.Effects), numbers(r.Effects))
-	} else if further := furtherCompletions(j.events, found.event); len(further) > 0 && report.LeadsToTwoOwners(id) {
+	} else if further := furtherCompletions(j.events, found.event); len(further) > 0 && checker.LeadsToTwoOwners(id) {
 		r.Sentence += fmt.Sprintf(" After it, %s completed the message, too.", numbers(further))
 	}
 	return r

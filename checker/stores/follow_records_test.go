@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 )
 
 func TestFollowRecords(t *testing.T) {
 	for _, g := range goldens(t) {
 		h := g.parse(t)
-		var judge checker.Judge
+		var judge stores.Judge
 		unexplained := 0
 		for _, s := range judge.FollowRecords(h) {
 			if len(s.Before) == 0 || len(s.After) == 0 {
@@ -35,7 +36,7 @@ func TestRecordStaysAfterWrongAnswer(t *testing.T) {
 		if g.name != "stale_commit_and_the_owners_commit_both_wrote" {
 			continue
 		}
-		h, judge := g.parse(t), checker.Judge{}
+		h, judge := g.parse(t), stores.Judge{}
 		want := []model.State{model.Processing, model.Processing, model.Processing, model.Done}
 		for i, s := range judge.FollowRecords(h) {
 			if s.After[0].State != want[i] || s.Unexplained != (s.Operation == 3) {

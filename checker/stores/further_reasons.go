@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -20,8 +20,8 @@ const furtherShare = 5
 // furtherReasons looks for violations that the first reason does not explain, and returns all reasons, the one with the
 // worst consequence first. After a wrong record, later answers about the same message look wrong, too. So only another
 // message can show another cause then.
-func (j *Judge) furtherReasons(h *history.History, first *report.Reason) []report.Reason {
-	all := []report.Reason{*first}
+func (j *Judge) furtherReasons(h *history.History, first *checker.Reason) []checker.Reason {
+	all := []checker.Reason{*first}
 	timeLeft := newTimeBudget(j.Timeout).key / furtherShare
 	j.timeLeft = &timeLeft
 	defer func() { j.timeLeft = nil }()
@@ -36,29 +36,29 @@ func (j *Judge) furtherReasons(h *history.History, first *report.Reason) []repor
 		if timeLeft <= 0 {
 			break // an unfinished search could name the wrong invariant
 		}
-		if next == nil || slices.ContainsFunc(all, func(r report.Reason) bool { return explains(&r, next) }) {
+		if next == nil || slices.ContainsFunc(all, func(r checker.Reason) bool { return explains(&r, next) }) {
 			break
 		}
 		all = append(all, *next)
 	}
-	slices.SortStableFunc(all, func(a, b report.Reason) int { return cmp.Compare(a.Consequence(), b.Consequence()) })
+	slices.SortStableFunc(all, func(a, b checker.Reason) int { return cmp.Compare(a.Consequence(), b.Consequence()) })
 	return all
 }
 
 // explains reports whether another reason is no further cause: it may follow from r, or have the same cause.
-func explains(r, other *report.Reason) bool {
+func explains(r, other *checker.Reason) bool {
 	sameMessage := r.Consumer == other.Consumer && r.MessageID == other.MessageID
 	return sameMessage && r.Fields == nil || SameCause(r, other)
 }
 
-func symptomOf(e *spec.Event) report.Symptom {
+func symptomOf(e *spec.Event) checker.Symptom {
 	switch {
 	case completes(e.Kind) && e.Answer.Outcome == model.OK:
-		return report.AcceptedCompletion
+		return checker.AcceptedCompletion
 	case e.Granted():
-		return report.GrantedClaim
+		return checker.GrantedClaim
 	case e.Kind == model.Lookup || e.Kind.Claims() && e.Answer.Outcome == model.OK:
-		return report.ReadRecord
+		return checker.ReadRecord
 	}
 	return ""
 }
@@ -76,7 +76,7 @@ func oneCause() [][]model.InvariantID {
 
 // SameCause reports whether one bug may have violated both invariants. It prefers to say so, because a report should not
 // list one bug twice.
-func SameCause(a, b *report.Reason) bool {
+func SameCause(a, b *checker.Reason) bool {
 	together := func(ids []model.InvariantID) bool {
 		return slices.Contains(ids, a.Invariant) && slices.Contains(ids, b.Invariant)
 	}
@@ -85,7 +85,7 @@ func SameCause(a, b *report.Reason) bool {
 
 // Beyond returns the contract of a store that may do what the reasons name. A violation of it has another cause. The
 // result is false if no contract allows that.
-func Beyond(c model.Contract, reasons ...report.Reason) (model.Contract, bool) {
+func Beyond(c model.Contract, reasons ...checker.Reason) (model.Contract, bool) {
 	c.Waivers = slices.Clone(c.Waivers)
 	for _, r := range reasons {
 		at := slices.IndexFunc(oneCause(), func(ids []model.InvariantID) bool { return slices.Contains(ids, r.Invariant) })

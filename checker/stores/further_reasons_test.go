@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -27,9 +27,9 @@ func TestFirstReasonDoesNotWaitForFurtherOnes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := new(checker.Judge).Judge(h)
+	first := new(stores.Judge).Judge(h)
 	for timeout, reasons := range map[time.Duration]int{time.Hour: 2, time.Nanosecond: 1} {
-		judge := checker.Judge{Timeout: timeout}
+		judge := stores.Judge{Timeout: timeout}
 		r := judge.Report(h, first)
 		if len(r.Reasons) != reasons || r.Reasons[0].Invariant != model.ExclusiveClaim {
 			t.Errorf("within %v: want %d reasons, got %s", timeout, reasons, r.Explain())

@@ -84,7 +84,7 @@ func TestGoldenHistories(t *testing.T) {
 	for _, g := range goldens(t) {
 		t.Run(g.name, func(t *testing.T) {
 			h := g.parse(t)
-			r := checker.Check(h)
+			r := stores.Check(h)
 			explained := r.Explain()
 			var got model.InvariantID
 			if len(r.Reasons) > 0 {
@@ -124,7 +124,7 @@ func TestEachInvariantHasWrongAndSimilarCorrectHistory(t *testing.T) {
 
 func TestReportSurvivesJSON(t *testing.T) {
 	for _, g := range goldens(t) {
-		r := checker.Check(g.parse(t))
+		r := stores.Check(g.parse(t))
 		text, err := json.Marshal(&r)
 		if err != nil {
 			t.Fatal(err)

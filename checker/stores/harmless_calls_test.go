@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -66,7 +67,7 @@ func TestHarmlessCallLosesItsExcuse(t *testing.T) {
 		"it may have checked before that DONE": {sparesDone, releaseBesideCompletion, checker.Pass},
 	} {
 		h := historyWith(t, c.harmless, c.calls)
-		if r := checker.Check(h); r.Verdict != c.want {
+		if r := stores.Check(h); r.Verdict != c.want {
 			t.Errorf("%s: want %s, got %s", name, c.want, r.Explain())
 		}
 		if !strings.Contains(h.Print(), c.harmless) {

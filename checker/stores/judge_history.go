@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -42,15 +42,15 @@ type Judge struct {
 
 // Judgement is the result for one history. [Judge.Report] turns it into a report.
 type Judgement struct {
-	Verdict    report.Verdict
+	Verdict    checker.Verdict
 	Limit      string
-	Reason     *report.Reason
+	Reason     *checker.Reason
 	Situations spec.Situations // the situations that the history reached
-	Counts     report.Counts
-	Effects    report.Effects
-	ByKey      map[model.Key]report.Effects // nil unless Judge.ByKey is set
+	Counts     checker.Counts
+	Effects    checker.Effects
+	ByKey      map[model.Key]checker.Effects // nil unless Judge.ByKey is set
 	// FaultPlaces lists the places that faults hit. Keys without a known order of operations are left out.
-	FaultPlaces []report.FaultPlace
+	FaultPlaces []checker.FaultPlace
 	// Excused has the messages that pass only because risks are accepted, each with the risks that it needs.
 	Excused map[model.Key][]model.Risk
 	// WrongAnswers has the number of the first wrong answer for each message with one. Reason explains only the earliest.
@@ -95,9 +95,9 @@ func (j *Judge) Judge(h *history.History) Judgement {
 	events := spec.EventsOf(h)
 	j.sequential.faults = h.Faults
 	rules := spec.NewRules(h.Contract)
-	out := Judgement{Verdict: report.Pass}
+	out := Judgement{Verdict: checker.Pass}
 	if j.ByKey {
-		out.ByKey = map[model.Key]report.Effects{}
+		out.ByKey = map[model.Key]checker.Effects{}
 	}
 	j.budget = newTimeBudget(j.Timeout)
 	j.group(events)
@@ -107,26 +107,26 @@ func (j *Judge) Judge(h *history.History) Judgement {
 	defer func() { j.events = nil }()
 	switch {
 	case found != nil:
-		out.Verdict = report.Violated
+		out.Verdict = checker.Violated
 		out.Reason = j.reason(h, rules, found)
 	default:
 		if out.Reason = reasonBesideAnswers(h, rules, events); out.Reason != nil {
-			out.Verdict = report.Violated
+			out.Verdict = checker.Violated
 		} else if limit != "" {
-			out.Verdict, out.Limit = report.Undecided, limit
+			out.Verdict, out.Limit = checker.Undecided, limit
 		}
 	}
 	if out.Reason != nil {
 		j.addOtherMessages(out.Reason, found == nil)
 	}
-	if out.Verdict == report.Pass {
+	if out.Verdict == checker.Pass {
 		out.Excused = j.excused(rules)
 	}
 	return out
 }
 
 // reasonBesideAnswers returns what is wrong with a history whose answers are right, or nil.
-func reasonBesideAnswers(h *history.History, rules *spec.Rules, events []spec.Event) *report.Reason {
+func reasonBesideAnswers(h *history.History, rules *spec.Rules, events []spec.Event) *checker.Reason {
 	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events), blockedMessage(rules, events)); r != nil {
 		return r
 	}
@@ -147,11 +147,11 @@ func isOutOfConnections(text string) bool {
 }
 
 // Report turns a judgement into a report.
-func (j *Judge) Report(h *history.History, of Judgement) report.Report {
-	r := report.Report{
-		Schema: report.Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
+func (j *Judge) Report(h *history.History, of Judgement) checker.Report {
+	r := checker.Report{
+		Schema: checker.Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
 		Verdict: of.Verdict, Limit: of.Limit, Counts: of.Counts, Effects: of.Effects,
-		Facts: h.Contract.Facts(), Reached: map[string]int{}, Waivers: report.WaiversOf(h.Contract),
+		Facts: h.Contract.Facts(), Reached: map[string]int{}, Waivers: checker.WaiversOf(h.Contract),
 	}
 	for _, name := range of.Situations.Names() {
 		r.Reached[name] = 1
@@ -160,10 +160,10 @@ func (j *Judge) Report(h *history.History, of Judgement) report.Report {
 		r.Capabilities = append(r.Capabilities, string(c))
 	}
 	for _, w := range h.Contract.Waivers {
-		r.Unchecked = append(r.Unchecked, report.UncheckedInvariant{Invariant: w.Invariant, Why: "waived: " + w.Reason})
+		r.Unchecked = append(r.Unchecked, checker.UncheckedInvariant{Invariant: w.Invariant, Why: "waived: " + w.Reason})
 	}
 	for _, a := range h.Contract.Accepted {
-		r.Accepted = append(r.Accepted, report.AcceptedRisk{Acceptance: a, Seen: "the history states it"})
+		r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: a, Seen: "the history states it"})
 	}
 	if of.Reason != nil {
 		r.Reasons = j.furtherReasons(h, of.Reason)
@@ -173,7 +173,7 @@ func (j *Judge) Report(h *history.History, of Judgement) report.Report {
 }
 
 // Check judges one history and returns the report.
-func Check(h *history.History) report.Report {
+func Check(h *history.History) checker.Report {
 	var j Judge
 	r := j.Report(h, j.Judge(h))
 	if h.Contract.Clock == model.ServerClock && slices.ContainsFunc(h.Operations, lacksServerTime) {

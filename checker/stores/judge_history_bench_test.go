@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -32,8 +33,8 @@ func BenchmarkConcurrentHistory(b *testing.B) {
 	if err := h.Validate(); err != nil {
 		b.Fatal(err)
 	}
-	var judge checker.Judge
-	var j checker.Judgement
+	var judge stores.Judge
+	var j stores.Judgement
 	b.ReportAllocs()
 	for b.Loop() {
 		if j = judge.Judge(h); j.Verdict != checker.Pass {
@@ -49,7 +50,7 @@ func BenchmarkConcurrentHistory(b *testing.B) {
 // BenchmarkSequentialHistory judges histories of the size that one stepped plan leaves.
 func BenchmarkSequentialHistory(b *testing.B) {
 	var histories []*history.History
-	var judge checker.Judge
+	var judge stores.Judge
 	for seed := uint64(0); len(histories) < 100; seed++ {
 		if h := simulate(seed, 30, true); judge.Judge(h).Counts.ConcurrentKeys == 0 {
 			histories = append(histories, h)

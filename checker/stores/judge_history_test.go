@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
@@ -30,10 +31,10 @@ func TestReusedJudgeGivesSameResult(t *testing.T) {
 		}
 	}
 	for _, h := range histories {
-		want = append(want, checker.Check(h))
+		want = append(want, stores.Check(h))
 	}
 	rnd := rand.New(rand.NewPCG(1, 1))
-	var judge checker.Judge
+	var judge stores.Judge
 	for range 3 {
 		for _, i := range rnd.Perm(len(histories)) {
 			if got := judge.Report(histories[i], judge.Judge(histories[i])); !reflect.DeepEqual(got, want[i]) {
@@ -60,7 +61,7 @@ func slowHistory(calls int) *history.History {
 }
 
 func TestTimeoutIsUndecided(t *testing.T) {
-	judge := checker.Judge{Timeout: 50 * time.Millisecond}
+	judge := stores.Judge{Timeout: 50 * time.Millisecond}
 	h := slowHistory(40)
 	began := time.Now()
 	j := judge.Judge(h)
@@ -84,7 +85,7 @@ func TestTimeoutIsUndecided(t *testing.T) {
 
 // If calls do not overlap, the sequential check decides, even if porcupine runs into its timeout.
 func TestSequentialCheckNeedsNoPorcupine(t *testing.T) {
-	judge := checker.Judge{CheckTwice: true}
+	judge := stores.Judge{CheckTwice: true}
 	if j := judge.Judge(slowSequentialHistory(25)); j.Verdict != checker.Violated || j.Reason.WrongOperation != 26 {
 		t.Errorf("%s %s %+v, want a violation at #26", j.Verdict, j.Limit, j.Reason)
 	}
@@ -100,7 +101,7 @@ func TestPorcupineDisagreesOnlyIfItHadTime(t *testing.T) {
 		h.Operations = append(h.Operations, last)
 	}
 	for timeout := 100 * time.Microsecond; timeout < 20*time.Millisecond; timeout += timeout / 20 {
-		judge := checker.Judge{CheckTwice: true, Timeout: timeout}
+		judge := stores.Judge{CheckTwice: true, Timeout: timeout}
 		if j := judge.Judge(h); j.Verdict != checker.Violated || j.Reason.WrongOperation != wrong {
 			t.Fatalf("within %v: %s %s %+v, want a violation at #%d", timeout, j.Verdict, j.Limit, j.Reason, wrong)
 		}
@@ -126,7 +127,7 @@ func TestUndecidedKeyHidesNoViolationOfAnotherKey(t *testing.T) {
 	other.Key = model.Key{Consumer: "orders", ID: "m-2"}
 	other.Answer.Outcome = model.OK
 	h.Operations = append(h.Operations, other)
-	judge := checker.Judge{Timeout: 50 * time.Millisecond}
+	judge := stores.Judge{Timeout: 50 * time.Millisecond}
 	if j := judge.Judge(h); j.Verdict != checker.Violated || j.Reason.MessageID != "m-2" || j.Reason.Invariant != model.TypedAnswers {
 		t.Errorf("%s %+v, want a violation of TypedAnswers on m-2", j.Verdict, j.Reason)
 	}
@@ -136,13 +137,13 @@ func TestOneWrongAnswerInLargeHistoryIsFound(t *testing.T) {
 	calls := int(historyCount(40_000))
 	for seed := range uint64(2) {
 		h := busyHistory(seed, calls, calls/100, 10, 60)
-		if j := new(checker.Judge).Judge(h); j.Verdict != checker.Pass {
+		if j := new(stores.Judge).Judge(h); j.Verdict != checker.Pass {
 			t.Fatalf("seed %d: %s %s", seed, j.Verdict, j.Limit)
 		}
 		claims := slices.DeleteFunc(slices.Collect(indexes(h)), func(i int) bool { return !h.Operations[i].Granted() })
 		o := &h.Operations[claims[len(claims)/2]]
 		o.Answer.Attempts += 7
-		j := new(checker.Judge).Judge(h)
+		j := new(stores.Judge).Judge(h)
 		if j.Verdict != checker.Violated || j.Reason.WrongOperation != o.ID || j.Reason.Invariant != model.AttemptsCountClaims {
 			t.Fatalf("seed %d: %s %+v, want operation %d", seed, j.Verdict, j.Reason, o.ID)
 		}
@@ -160,7 +161,7 @@ func indexes(h *history.History) func(func(int) bool) {
 }
 
 func TestRandomAnswersGetAVerdict(t *testing.T) {
-	judge := checker.Judge{Timeout: 20 * time.Millisecond}
+	judge := stores.Judge{Timeout: 20 * time.Millisecond}
 	judged := 0
 	for seed := range historyCount(500) {
 		rnd := rand.New(rand.NewPCG(seed, 11))
@@ -192,7 +193,7 @@ func FuzzJudge(f *testing.F) {
 	for _, g := range goldensOf(f) {
 		f.Add(g.history)
 	}
-	judge := checker.Judge{Timeout: 20 * time.Millisecond}
+	judge := stores.Judge{Timeout: 20 * time.Millisecond}
 	f.Fuzz(func(t *testing.T, text string) {
 		h, err := history.Parse(text)
 		if err != nil || len(h.Operations) > 200 {
@@ -229,7 +230,7 @@ end 5
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.Check(h)
+	r := stores.Check(h)
 	if r.Verdict != checker.Pass || r.Counts.AcceptedFromOthers > 0 || r.Counts.CompletedByOthers > 0 {
 		t.Errorf("%s, %d of %d completions by others accepted, want a pass without any", r.Verdict, r.Counts.AcceptedFromOthers, r.Counts.CompletedByOthers)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
@@ -32,7 +32,7 @@ func TestJudgingChangesNoHistory(t *testing.T) {
 			if got.Judgement.Reason != nil {
 				violated[got.Judgement.Reason.Invariant] = true
 			}
-			if got.Judgement.Verdict == report.Pass && slices.ContainsFunc(h.Operations, isBusyAfterFault) {
+			if got.Judgement.Verdict == checker.Pass && slices.ContainsFunc(h.Operations, isBusyAfterFault) {
 				hasBusyAfterFault = true // a pass means that the rules have seen each answer
 			}
 		}
@@ -81,13 +81,13 @@ func judgeTwice(t rapid.TB, stored []golden, r recipe) (*history.History, findin
 // findings has the result of each function that reads a history.
 type findings struct {
 	Judgement       stores.Judgement
-	Report, Checked report.Report
+	Report, Checked checker.Report
 	Explained       string
 	Records         []stores.RecordStep
 	FirstSteps      [][]spec.KeyState // each event, applied to an absent record
 	MissingFacts    string
 	ContractHint    string
-	KnownLimit      report.Finding
+	KnownLimit      checker.Finding
 	WiderContract   model.Contract
 }
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -13,10 +13,10 @@ import (
 
 // KnownLimit looks for the fewest designs and risks with which a violated history passes. It returns the finding that offers them,
 // and the contract that states them. The finding has no lines if nothing explains the history.
-func KnownLimit(h *history.History) (report.Finding, model.Contract) {
+func KnownLimit(h *history.History) (checker.Finding, model.Contract) {
 	offered := slices.DeleteFunc(likelyFacts(h), func(f possibleFact) bool { return f.line == "" })
 	needed := new(Judge).fewestToPass(h, append(offered, likelyRisks(h)...))
-	var found report.Finding
+	var found checker.Finding
 	var needs, fixes []string
 	for _, f := range needed {
 		found.Lines = append(found.Lines, f.line)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -58,7 +60,7 @@ fault 1 "reply-lost" worker=1 from=1 to=9
 			fmt.Fprintf(&text, "op %d %s\n", i+1, call)
 		}
 		fmt.Fprintf(&text, "end %d\n", len(c.calls))
-		r, err := checker.JudgeText(text.String())
+		r, err := judge.Text(text.String())
 		if err != nil || r.Verdict != c.want {
 			t.Errorf("%s: want %s, got %v\n%s", name, c.want, err, r.Explain())
 		}
@@ -66,7 +68,7 @@ fault 1 "reply-lost" worker=1 from=1 to=9
 }
 
 func TestAcceptedRiskDoesNotRenameBug(t *testing.T) {
-	r, err := checker.JudgeText(`effectonce history 1
+	r, err := judge.Text(`effectonce history 1
 store "by hand"
 scenario ""
 seed 0
@@ -101,7 +103,7 @@ end 4
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found, _ := checker.KnownLimit(h); len(found.Lines) != 1 || !strings.Contains(found.Lines[0], "LateWorker") {
+	if found, _ := stores.KnownLimit(h); len(found.Lines) != 1 || !strings.Contains(found.Lines[0], "LateWorker") {
 		t.Errorf("the run offers %q", found.Lines)
 	}
 }
@@ -124,7 +126,7 @@ end 4
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, _ := checker.KnownLimit(h)
+	found, _ := stores.KnownLimit(h)
 	if !strings.Contains(found.Needs, "after its claim was released") || !strings.Contains(found.Fix, "Let Release spare a DONE") ||
 		!strings.Contains(found.Fix, "only if the record still has its claim") {
 		t.Errorf("%+v", found)

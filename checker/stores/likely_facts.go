@@ -17,7 +17,7 @@ type possibleFact struct {
 	hint   string
 	set    func(*history.History) // changes a shallow copy
 	ofTime bool
-	// line states the fact in a test. If it is empty, a run cannot assume the fact. See [report.Finding] for the others.
+	// line states the fact in a test. If it is empty, a run cannot assume the fact. See [checker.Finding] for the others.
 	line, needs, fix string
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -50,6 +51,6 @@ func judgeSlowHistory(t *testing.T, name string, change func(*history.History)) 
 		t.Fatal(err)
 	}
 	change(h)
-	judge := checker.Judge{Timeout: time.Minute}
+	judge := stores.Judge{Timeout: time.Minute}
 	return judge.Report(h, judge.Judge(h))
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -13,7 +13,7 @@ import (
 // MissingFacts names the fields of the contract that the answers about the reason's message need. It is empty unless the
 // whole history passes with the facts that it lacks. A correct store that differs from the strictest contract fails until
 // its author sets them. [ContractHint] names the facts about time.
-func (j *Judge) MissingFacts(h *history.History, r *report.Reason) string {
+func (j *Judge) MissingFacts(h *history.History, r *checker.Reason) string {
 	if r.WrongOperation == 0 {
 		return ""
 	}
@@ -70,7 +70,7 @@ func (j *Judge) passes(h *history.History) bool {
 }
 
 // violates reports whether the answers about the message of a reason are wrong.
-func (j *Judge) violates(h *history.History, r *report.Reason) bool {
+func (j *Judge) violates(h *history.History, r *checker.Reason) bool {
 	j.budget = newTimeBudget(j.Timeout)
 	if j.passes(h) {
 		return false

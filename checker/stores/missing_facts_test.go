@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -57,7 +57,7 @@ capabilities
 			if err != nil {
 				t.Fatal(err)
 			}
-			var j checker.Judge
+			var j stores.Judge
 			reason := j.Judge(h).Reason
 			if reason == nil {
 				t.Fatal("the history is allowed")

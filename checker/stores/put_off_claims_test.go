@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -56,7 +57,7 @@ end 5
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); r.Verdict != c.want {
+		if r := stores.Check(h); r.Verdict != c.want {
 			t.Errorf("%s: %s, want %s:\n%s", name, r.Verdict, c.want, r.Explain())
 		}
 	}
@@ -82,7 +83,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); r.Verdict != want {
+		if r := stores.Check(h); r.Verdict != want {
 			t.Errorf("%s: %s, want %s:\n%s", answer, r.Verdict, want, r.Explain())
 		}
 	}
@@ -116,7 +117,7 @@ end 4
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); r.Verdict != c.want {
+		if r := stores.Check(h); r.Verdict != c.want {
 			t.Errorf("%s: %s, want %s:\n%s", name, r.Verdict, c.want, r.Explain())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 // A Begin finds an abandoned claim, the job removes that, and the takeover changes nothing. A new message has no such excuse.
@@ -22,7 +23,7 @@ op 3 w1/1 prune before=-23h59m0s call=4 return=5 -> ok count=0
 end 3
 `
 	for refused, want := range map[string]checker.Verdict{"m1": checker.Pass, "m2": checker.Violated} {
-		if r, err := checker.JudgeText(fmt.Sprintf(history, refused)); err != nil || r.Verdict != want {
+		if r, err := judge.Text(fmt.Sprintf(history, refused)); err != nil || r.Verdict != want {
 			t.Errorf("%s: want %s, got %v:\n%s", refused, want, err, r.Explain())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 )
 
@@ -26,7 +27,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); r.Verdict != want {
+		if r := stores.Check(h); r.Verdict != want {
 			t.Errorf("released until %s: %s, want %s: %+v", returned, r.Verdict, want, r.Reasons)
 		}
 	}

@@ -3,7 +3,7 @@ package stores
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -19,7 +19,7 @@ func hungCall(rules *spec.Rules, events []spec.Event) *spec.Event {
 	return nil
 }
 
-func hungCallReason(e *spec.Event, events []spec.Event) *report.Reason {
+func hungCallReason(e *spec.Event, events []spec.Event) *checker.Reason {
 	found := &violation{key: e.Key, event: e, moment: answeredAt(e)}
 	r := newReason(model.EveryCallReturns, found)
 	r.Sentence = fmt.Sprintf("The call %s did not return in time.", call(e))

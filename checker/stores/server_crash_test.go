@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -24,11 +24,11 @@ func TestServerCrashMayLoseMessageCompletedDuringIt(t *testing.T) {
 		Call: 4, Return: 5, Answer: history.Answer{Outcome: model.OK}}
 	crash := history.Operation{ID: 1, Kind: model.ServerCrash, Call: 1, Return: 10, Answer: history.Answer{Outcome: model.OK}}
 	h := &history.History{Operations: []history.Operation{crash, claim(2, 0, 2), done, claim(4, 2*second, 11)}}
-	if j := new(Judge).Judge(h); j.Verdict != report.Violated {
+	if j := new(Judge).Judge(h); j.Verdict != checker.Violated {
 		t.Errorf("store that survives crashes: %v, want violated", j.Verdict)
 	}
 	h.Contract.LosesOnCrash = true
-	if j := new(Judge).Judge(h); j.Verdict != report.Pass {
+	if j := new(Judge).Judge(h); j.Verdict != checker.Pass {
 		t.Errorf("store with LosesOnCrash: %v, want pass", j.Verdict)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -30,7 +30,7 @@ end 3
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := checker.Check(h); len(r.Reasons) == 0 || r.Reasons[0].Invariant != want {
+		if r := stores.Check(h); len(r.Reasons) == 0 || r.Reasons[0].Invariant != want {
 			t.Errorf("want %s:\n%s", want, r.Explain())
 		}
 	}

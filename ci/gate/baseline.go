@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 )
 
 // slower is the share of the earlier speed below which a test counts as slower. CI machines differ by a quarter from day to day.
@@ -93,9 +92,9 @@ func newRisks(old, now *checker.Report) (worse []string) {
 			worse = append(worse, fmt.Sprintf("accepts the new risk %s", a))
 		}
 	}
-	var unlisted []report.ServiceFact // earlier releases had these lines, and left them out of their reports
+	var unlisted []checker.ServiceFact // earlier releases had these lines, and left them out of their reports
 	if old.Kit != now.Kit && old.Stated == nil {
-		unlisted = []report.ServiceFact{report.OneInstance, report.IDs, report.AcceptsKey, report.RedeliveryWindow, report.OnlyFirstChanges}
+		unlisted = []checker.ServiceFact{checker.OneInstance, checker.IDs, checker.AcceptsKey, checker.RedeliveryWindow, checker.OnlyFirstChanges}
 	}
 	for _, fact := range now.Stated {
 		if !slices.Contains(old.Stated, fact) && !slices.Contains(unlisted, fact.Name) {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 )
@@ -20,7 +19,7 @@ func TestPartialPassIsRefusedByDefault(t *testing.T) {
 	boasting.Scope = &checker.Scope{}
 	boasting.Completeness = checker.Complete
 	allowing := boasting
-	allowing.Stated = []report.StatedFact{{Name: report.AllowPartial, Line: "AllowPartial()"}}
+	allowing.Stated = []checker.StatedFact{{Name: checker.AllowPartial, Line: "AllowPartial()"}}
 	for name, c := range map[string]struct {
 		report checker.Report
 		says   string

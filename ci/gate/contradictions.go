@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/textfile"
 )
 
@@ -24,7 +25,7 @@ func contradictions(in *input) []input {
 	r, dir, name := &in.report, filepath.Dir(in.path), filepath.Base(in.path)
 	var found []input
 	if in.err == nil && r.Verdict == checker.Pass && r.History != "" {
-		found = judge(in.path, r.History)
+		found = judgeHistory(in.path, r.History)
 	}
 	if name != reportFile && name != historyFile {
 		return found
@@ -36,7 +37,7 @@ func contradictions(in *input) []input {
 			continue // a report may also be read alone
 		}
 		if err == nil && f.name == historyFile {
-			found = append(found, judge(path, text)...)
+			found = append(found, judgeHistory(path, text)...)
 		}
 		if in.err == nil {
 			found = append(found, input{path: path, err: errors.New("this file and the report beside it are of different runs")})
@@ -45,9 +46,9 @@ func contradictions(in *input) []input {
 	return found
 }
 
-// judge returns an input for a history that does not pass. That settles it, whatever a report says.
-func judge(path, text string) []input {
-	r, err := checker.JudgeText(text)
+// judgeHistory returns an input for a history that does not pass. That settles it, whatever a report says.
+func judgeHistory(path, text string) []input {
+	r, err := judge.Text(text)
 	switch {
 	case err != nil:
 		return []input{{path: path, err: fmt.Errorf("the history cannot be read: %w", err)}}

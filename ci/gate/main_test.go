@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 )
@@ -99,7 +100,7 @@ end 3
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.Check(h)
+	r := stores.Check(h)
 	if r.Verdict != checker.Violated {
 		t.Fatalf("a claim on a DONE message: %s, want violated", r.Verdict)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -17,7 +16,7 @@ import (
 func knownRisk(name string) error {
 	isInvariant := func(name string) bool { return knownInvariant(name) == nil } // -allow-waiver is the rule for a waiver
 	risks := slices.DeleteFunc(slices.Sorted(maps.Keys(harmsByName())), isInvariant)
-	for _, fact := range report.ServiceFacts() {
+	for _, fact := range checker.ServiceFacts() {
 		risks = append(risks, string(fact))
 	}
 	if slices.Contains(risks, name) || cellNamed(name) != "" {

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 )
 
 // doubled returns the report of a handler whose plan has one fault.
 func doubled(t *testing.T, scene string, seed uint64) input {
 	t.Helper()
-	r, err := checker.JudgeText(fmt.Sprintf(`effectonce deliveries 1
+	r, err := judge.Text(fmt.Sprintf(`effectonce deliveries 1
 handler "TestOrders"
 scene %q
 advice ""

@@ -5,20 +5,19 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 )
 
-func stating(name report.ServiceFact, arguments string) func(*checker.Report) {
+func stating(name checker.ServiceFact, arguments string) func(*checker.Report) {
 	return func(r *checker.Report) {
-		r.Stated = append(r.Stated, report.StatedFact{Name: name, Line: string(name) + "(" + arguments + ")"})
+		r.Stated = append(r.Stated, checker.StatedFact{Name: name, Line: string(name) + "(" + arguments + ")"})
 	}
 }
 
 func TestEachStatedFactCanBeForbidden(t *testing.T) {
-	for _, fact := range report.ServiceFacts() {
+	for _, fact := range checker.ServiceFacts() {
 		r := handled("TestOrders", "handler")
 		stating(fact, "")(&r)
-		for _, rule := range report.ServiceFacts() {
+		for _, rule := range checker.ServiceFacts() {
 			if got := isForbidden(t, r, string(rule)); got != (rule == fact) {
 				t.Errorf("-forbid-risk %s fails a test with %s: %t", rule, fact, got)
 			}
@@ -31,7 +30,7 @@ func TestEachStatedFactCanBeForbidden(t *testing.T) {
 
 func TestStatedLineIsShownAsText(t *testing.T) {
 	r := handled("TestOrders", "handler")
-	stating(report.LogsDeliveries, "\"<b>`\n# pass\"")(&r)
+	stating(checker.LogsDeliveries, "\"<b>`\n# pass\"")(&r)
 	dir := writeReports(t, r)
 	policy := filepath.Join(dir, "gate.policy")
 	put(t, policy, "forbid-risk OneUser,LogsDeliveries\n")
@@ -40,9 +39,9 @@ func TestStatedLineIsShownAsText(t *testing.T) {
 }
 
 func TestShardsAddUpWhatTheyState(t *testing.T) {
-	oneUser := stating(report.OneUser, "")
+	oneUser := stating(checker.OneUser, "")
 	withCap := func(r *checker.Report) { r.Facts = []string{"cap=1000"} }
-	dir := writeShards(t, shard(1, 2, oneUser), shard(2, 2, oneUser, stating(report.DiesOnPanic, ""), withCap))
+	dir := writeShards(t, shard(1, 2, oneUser), shard(2, 2, oneUser, stating(checker.DiesOnPanic, ""), withCap))
 	wantGate(t, dir, pass, "stated lines: 2\n")
 	wantGate(t, "-forbid-risk DiesOnPanic "+dir, violated)
 	wantGate(t, "-forbid-risk Cap "+dir, violated)
@@ -57,8 +56,8 @@ func TestNewlyStatedLineIsWorse(t *testing.T) {
 		}
 		return writeReports(t, r)
 	}
-	audit := stating(report.LogsDeliveries, `"audit"`)
-	oneInstance := stating(report.OneInstance, "")
+	audit := stating(checker.LogsDeliveries, `"audit"`)
+	oneInstance := stating(checker.OneInstance, "")
 	for name, c := range map[string]struct {
 		before, now string
 		want        outcome
@@ -66,7 +65,7 @@ func TestNewlyStatedLineIsWorse(t *testing.T) {
 		"the same line":   {run("v2", audit), run("v2", audit), pass},
 		"a line less":     {run("v2", audit), run("v2"), pass},
 		"a new line":      {run("v2"), run("v2", oneInstance), inconclusive},
-		"other arguments": {run("v2", audit), run("v2", stating(report.LogsDeliveries, `"orders"`)), inconclusive},
+		"other arguments": {run("v2", audit), run("v2", stating(checker.LogsDeliveries, `"orders"`)), inconclusive},
 		"after an update": {run("v1"), run("v2", audit), inconclusive},
 
 		"the older kit has not listed it": {run("v1"), run("v2", oneInstance), pass},

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	reportpage "github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
@@ -89,7 +90,7 @@ func FuzzJudgeText(f *testing.F) {
 		f.Add(strings.Replace(blocks[2], "w1 acknowledged", "w3 "+step+` "-1"`, 1))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		r, err := checker.JudgeText(text)
+		r, err := judge.Text(text)
 		if err != nil {
 			return
 		}
@@ -97,7 +98,7 @@ func FuzzJudgeText(f *testing.F) {
 			t.Error(err)
 		}
 		if r.Verdict == checker.Violated {
-			if again, err := checker.JudgeText(r.History); err != nil || again.Verdict != r.Verdict {
+			if again, err := judge.Text(r.History); err != nil || again.Verdict != r.Verdict {
 				t.Errorf("the printed form is %s: %v", again.Verdict, err)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/textfile"
 )
 
@@ -37,7 +38,7 @@ func run(paths []string, stdout, stderr io.Writer) (code int) {
 		return slices.Index(verdicts(), unusable)
 	}
 	for _, path := range paths {
-		verdict, err := judge(path, stdout)
+		verdict, err := judgeFile(path, stdout)
 		if err != nil {
 			fmt.Fprintf(stderr, "judge: %v\n", err)
 		}
@@ -48,8 +49,8 @@ func run(paths []string, stdout, stderr io.Writer) (code int) {
 	return code
 }
 
-// judge prints the verdict on one file. An error names the line that is wrong, and says what to do.
-func judge(path string, to io.Writer) (checker.Verdict, error) {
+// judgeFile prints the verdict on one file. An error names the line that is wrong, and says what to do.
+func judgeFile(path string, to io.Writer) (checker.Verdict, error) {
 	text, err := inputfile.ReadText(path)
 	if err != nil {
 		var at *fs.PathError
@@ -58,7 +59,7 @@ func judge(path string, to io.Writer) (checker.Verdict, error) {
 		}
 		return unusable, fmt.Errorf("%s: %w; name a file that holds a whole history", path, err)
 	}
-	r, err := checker.JudgeText(text)
+	r, err := judge.Text(text)
 	if err != nil {
 		return unusable, fmt.Errorf("%s; %s", place(path, err), advice(text))
 	}

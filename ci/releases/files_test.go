@@ -13,6 +13,8 @@ import (
 
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
@@ -143,7 +145,7 @@ func TestStoredFailuresFailAgain(t *testing.T) {
 					t.Errorf("want %s again, got %s\n%s", then.Reasons[0].Invariant, now.Verdict, now.Explain())
 				}
 			}
-			judged, err := checker.JudgeText(stored(t, c.run+"/history.txt"))
+			judged, err := judge.Text(stored(t, c.run+"/history.txt"))
 			wantAgain(judged, err)
 			if judged.History != then.History {
 				t.Errorf("the history was read as\n%s", judged.History)
@@ -170,7 +172,7 @@ func TestStoredLogsKeepTheirVerdicts(t *testing.T) {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		log, err := deliverylog.Parse(text)
 		must(t, err)
-		if now := verdictLine(checker.JudgeDeliveries(log)); now != then || log.Print() != text {
+		if now := verdictLine(judge.Deliveries(log)); now != then || log.Print() != text {
 			t.Errorf("%s\nbecame\n%s\n%s", entry, now, log.Print())
 		}
 	}
@@ -182,7 +184,7 @@ func TestStoredHistoriesKeepTheirVerdicts(t *testing.T) {
 		then, text, _ := strings.Cut(entry+"\n", "\n")
 		history, err := history.Parse(text)
 		must(t, err)
-		if now := verdictLine(checker.Check(history)); now != then || history.Print() != text {
+		if now := verdictLine(stores.Check(history)); now != then || history.Print() != text {
 			t.Errorf("%s\nbecame\n%s\n%s", entry, now, history.Print())
 		}
 	}
@@ -211,7 +213,7 @@ func TestStoredReportsKeepTheirCompleteness(t *testing.T) {
 // A report keeps the log of a violation that does not count. That log alone must lead to the same result.
 func TestStoredWithdrawnViolationStaysWithdrawn(t *testing.T) {
 	then := decoded[checker.Report](t, "fdc246f7/withdrawn/report.json").Withdrawn[0]
-	now, err := checker.JudgeText(then.History)
+	now, err := judge.Text(then.History)
 	must(t, err)
 	if now.Verdict != checker.Pass || len(now.Withdrawn) != 1 {
 		t.Fatalf("want a pass with one withdrawn violation, got %s with %d", now.Verdict, len(now.Withdrawn))

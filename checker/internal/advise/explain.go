@@ -3,10 +3,10 @@ package advise
 import (
 	"fmt"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -84,7 +84,7 @@ func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 }
 
 // DrawStory has one column for each worker.
-func (Explainer) DrawStory(l *deliverylog.Log, r *report.Reason) string {
+func (Explainer) DrawStory(l *deliverylog.Log, r *checker.Reason) string {
 	return tell.DrawStory(l, &tell.Violation{Invariant: r.Invariant, MessageID: r.MessageID, Shows: r.Shows, Advice: r.Advice, Source: r.Source})
 }
 

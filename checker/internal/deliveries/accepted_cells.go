@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -204,18 +204,18 @@ func neverArrived(t messagelog.Trace, request messagelog.Step) bool {
 }
 
 // KnownCell is [KnownRisk] for cells. It looks for the narrowest one that excuses the violation of a log.
-func KnownCell(l *deliverylog.Log) (report.Finding, model.Risk) {
+func KnownCell(l *deliverylog.Log) (checker.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
 	before := judgeDeliveries(l, accepted, silent{})
-	if before.Verdict != report.Violated {
-		return report.Finding{}, ""
+	if before.Verdict != checker.Violated {
+		return checker.Finding{}, ""
 	}
 	reason := before.Reasons[0]
 	harm := (&Violation{Invariant: reason.Invariant}).harm()
 	if harm == "" {
-		return report.Finding{}, ""
+		return checker.Finding{}, ""
 	}
-	isSame := func(other report.Reason) bool {
+	isSame := func(other checker.Reason) bool {
 		return other.Invariant == reason.Invariant && other.MessageID == reason.MessageID
 	}
 	met := messagelog.CausesIn(l)
@@ -227,10 +227,10 @@ func KnownCell(l *deliverylog.Log) (report.Finding, model.Risk) {
 		cell := harm.After(causes...)
 		after := judgeDeliveries(l, append(slices.Clip(accepted), cell), silent{})
 		if !slices.ContainsFunc(after.Reasons, isSame) {
-			return report.Finding{Lines: []string{wording.LineToAccept(cell)}}, cell
+			return checker.Finding{Lines: []string{wording.LineToAccept(cell)}}, cell
 		}
 	}
-	return report.Finding{}, ""
+	return checker.Finding{}, ""
 }
 
 // cellsWithin lists the subsets of some causes that a test can accept, the largest first. An expired lease matters only if another

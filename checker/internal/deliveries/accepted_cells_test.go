@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -56,8 +57,8 @@ func TestNarrowestCellIsOffered(t *testing.T) {
 			lines[i] = strings.ReplaceAll(lines[i], "|", ";") // within a pipeline
 		}
 		l := logOfLines(t, lines)
-		r := checker.JudgeDeliveries(l)
-		_, got := checker.KnownCell(l)
+		r := judge.Deliveries(l)
+		_, got := judge.KnownCell(l)
 		if r.Verdict != checker.Violated || got != c.want {
 			t.Errorf("%s: got the cell %q, want %q\n%s", name, got, c.want, r.Explain())
 		}
@@ -80,7 +81,7 @@ func TestFailingOpenCoversReleaseOfFailedWork(t *testing.T) {
 		"it has met no error": {isDone + `2 delivered; 2 effect-fails; ` + releases + thirdWorks, checker.Violated},
 		"the repeats go on":   {isDone + meetsError + `2 effect-fails; ` + releases + thirdWorks + fourth, checker.Violated},
 	} {
-		r := checker.JudgeDeliveries(logOfLines(t, strings.Split(c.events+`2 risk-accepted "DoubledAfterStoreError"`, "; ")))
+		r := judge.Deliveries(logOfLines(t, strings.Split(c.events+`2 risk-accepted "DoubledAfterStoreError"`, "; ")))
 		if r.Verdict != c.want {
 			t.Errorf("%s: want %s:\n%s", name, c.want, r.Explain())
 		}
@@ -89,7 +90,7 @@ func TestFailingOpenCoversReleaseOfFailedWork(t *testing.T) {
 
 func TestExcusedMessageIsNotExactlyOnce(t *testing.T) {
 	events := failsOpen + secondWorks + `2 risk-accepted "DoubledAfterStoreError"`
-	r := checker.JudgeDeliveries(logOfLines(t, strings.Split(events, "; ")))
+	r := judge.Deliveries(logOfLines(t, strings.Split(events, "; ")))
 	if r.Verdict != checker.Pass || r.Effects.Once != 0 || r.Counts.Unavoidable != 0 {
 		t.Errorf("%s, %+v, %+v", r.Verdict, r.Effects, r.Counts)
 	}

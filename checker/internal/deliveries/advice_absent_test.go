@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -72,9 +73,9 @@ func TestRemedyNeedsItsEvidence(t *testing.T) {
 		"the rollback took no write":        {"retry_after_deadlock", replacing("INSERT IGNORE INTO inbox VALUES (?) → OK, 1 row affected", "SELECT 1 → 1 row: 1")},
 	} {
 		l := recordedLog(t, c.log)
-		remedy := checker.JudgeDeliveries(l).Reasons[0].Advice
+		remedy := judge.Deliveries(l).Reasons[0].Advice
 		c.edit(l)
-		r := checker.JudgeDeliveries(l)
+		r := judge.Deliveries(l)
 		if r.Verdict != checker.Violated || r.Reasons[0].Advice == remedy {
 			t.Errorf("%s: want a violation without %q:\n%s", name, remedy, r.Explain())
 		}

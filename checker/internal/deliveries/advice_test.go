@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -69,7 +70,7 @@ func hasSpecialRemedy(r checker.Reason) bool { return !strings.HasPrefix(r.Advic
 
 func TestAdviceFitsItsLog(t *testing.T) {
 	for name, want := range recordedAdvice() {
-		r := checker.JudgeDeliveries(recordedLog(t, name))
+		r := judge.Deliveries(recordedLog(t, name))
 		if got := r.Reasons[0]; !strings.Contains(got.Shows, want[0]) || !strings.Contains(got.Advice, want[1]) || want[1] == "" && hasSpecialRemedy(got) {
 			t.Errorf("%s: want %q\n%s", name, want, r.Explain())
 		}
@@ -77,7 +78,7 @@ func TestAdviceFitsItsLog(t *testing.T) {
 }
 
 func TestRowThatOutlivesRollbackHasNoMark(t *testing.T) {
-	if r := checker.JudgeDeliveries(recordedLog(t, "table_without_transactions")); strings.Contains(r.Explain(), "[rolled back]") {
+	if r := judge.Deliveries(recordedLog(t, "table_without_transactions")); strings.Contains(r.Explain(), "[rolled back]") {
 		t.Error(r.Explain())
 	}
 }
@@ -88,7 +89,7 @@ func TestOlderLogGetsNoClaimAboutWrites(t *testing.T) {
 	for i := range l.Events {
 		l.Events[i].Transaction, l.Events[i].Writes = 0, ""
 	}
-	r := checker.JudgeDeliveries(l)
+	r := judge.Deliveries(l)
 	if text := r.Explain(); hasSpecialRemedy(r.Reasons[0]) || strings.Contains(text, "[committed") || !strings.Contains(text, "c2: INSERT") {
 		t.Error(text)
 	}
@@ -103,7 +104,7 @@ func TestEachPartOfLogIsExplained(t *testing.T) {
 				if l.Events = slices.Delete(slices.Clone(whole.Events), from, to); l.Validate() != nil {
 					continue
 				}
-				if r := checker.JudgeDeliveries(&l); r.Verdict == checker.Violated && !strings.HasPrefix(r.Explain(), r.Reasons[0].Wrong) {
+				if r := judge.Deliveries(&l); r.Verdict == checker.Violated && !strings.HasPrefix(r.Explain(), r.Reasons[0].Wrong) {
 					t.Fatalf("%s without the events %d to %d:\n%s", name, from, to, r.Explain())
 				}
 			}
@@ -137,7 +138,7 @@ func TestAdviceNamesTheRightStatement(t *testing.T) {
 		for i, line := range lines {
 			text += fmt.Sprintf("%dms m1 delivery=%s\n", i+1, strings.ReplaceAll(strings.TrimSpace(line), "→", `\u2192`))
 		}
-		r, err := checker.JudgeText(fmt.Sprintf("%send %d\n", text, len(lines)))
+		r, err := judge.Text(fmt.Sprintf("%send %d\n", text, len(lines)))
 		if err != nil || r.Verdict != checker.Violated || !strings.Contains(r.Reasons[0].Shows, want) {
 			t.Errorf("want %q: %v\n%s", want, err, r.Explain())
 		}

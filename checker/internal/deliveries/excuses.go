@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -119,13 +119,13 @@ func (r *judgement) excuses(table []excuse, facts *messagelog.Facts, found *Viol
 		case e.result == notChecked && r.Gaps == nil:
 			r.Gaps = []string{text()}
 		case e.result == partialPass && r.Doubts == nil:
-			r.setDoubt(report.NoteKind(e.fact), text())
+			r.setDoubt(checker.NoteKind(e.fact), text())
 		case e.result == inconclusive:
-			r.Verdict = report.Inconclusive
+			r.Verdict = checker.Inconclusive
 			r.Limit = text()
 		}
 		if r.Withdrawn == nil {
-			r.Withdrawn = []report.Withdrawn{{Reason: r.reasonOf(found), History: found.Log.Print(), IsSettled: e.result == notChecked}}
+			r.Withdrawn = []checker.Withdrawn{{Reason: r.reasonOf(found), History: found.Log.Print(), IsSettled: e.result == notChecked}}
 		}
 		return true
 	}
@@ -143,7 +143,7 @@ func (e excuse) applies(facts *messagelog.Facts, found *Violation) bool {
 }
 
 // tell fills in the placeholders of the excuse's text.
-func (e excuse) tell(seen report.Reason, detail, entry string) string {
+func (e excuse) tell(seen checker.Reason, detail, entry string) string {
 	wrong := "wrong"
 	switch seen.Invariant {
 	case model.AtMostOneEffect:
@@ -158,7 +158,7 @@ func (e excuse) tell(seen report.Reason, detail, entry string) string {
 }
 
 // setDoubt is for the report of one log, which has at most one doubt.
-func (r *judgement) setDoubt(kind report.NoteKind, doubt string) {
+func (r *judgement) setDoubt(kind checker.NoteKind, doubt string) {
 	r.Doubts = []string{doubt}
-	r.Notes = append(slices.Clip(r.Notes), report.Note{Kind: kind, Text: doubt})
+	r.Notes = append(slices.Clip(r.Notes), checker.Note{Kind: kind, Text: doubt})
 }

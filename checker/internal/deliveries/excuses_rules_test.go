@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestExcuseCoversOnlyItsOwnViolation(t *testing.T) {
@@ -58,7 +59,7 @@ func TestLaterOutageExcusesNoSkip(t *testing.T) {
 func TestLeaseJustAboveOneSecondForgivesNoMissingClaim(t *testing.T) {
 	l := timedLog(t, "0s m1 delivery=1 w1 delivered; 1ms m1 delivery=2 w2 delivered; 2ms m1 delivery=1 w1 effect; 3ms m1 delivery=2 w2 effect")
 	l.Lease = 1020 * time.Millisecond
-	if r := checker.JudgeDeliveries(l); r.Verdict != checker.Violated {
+	if r := judge.Deliveries(l); r.Verdict != checker.Violated {
 		t.Errorf("%s, want a violation", r.Verdict)
 	}
 }

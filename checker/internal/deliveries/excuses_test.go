@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestFactOfRunExcusesOnlyWhatItExplains(t *testing.T) {
@@ -50,7 +51,7 @@ func TestFactOfRunExcusesOnlyWhatItExplains(t *testing.T) {
 		if len(r.Withdrawn) != 1 {
 			t.Fatalf("%s: the report keeps %d logs", events, len(r.Withdrawn))
 		}
-		stored, err := checker.JudgeText(r.Withdrawn[0].History)
+		stored, err := judge.Text(r.Withdrawn[0].History)
 		if again, _ := resultOf(&stored); err != nil || again != result {
 			t.Errorf("%s: the stored log is %s, %v", events, again, err)
 		}

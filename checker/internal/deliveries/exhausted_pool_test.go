@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestOnlyExhaustedPoolIsBlamedForHang(t *testing.T) {
@@ -13,7 +14,7 @@ func TestOnlyExhaustedPoolIsBlamedForHang(t *testing.T) {
 		"1 delivered; 1 pool-exhausted; 1 error; 1 given-up": true,
 		"1 delivered; 1 does-not-return":                     false,
 	} {
-		r := checker.JudgeDeliveries(logOfLines(t, strings.Split(events, "; ")))
+		r := judge.Deliveries(logOfLines(t, strings.Split(events, "; ")))
 		if r.Verdict != checker.Violated || strings.Contains(r.Explain(), "Scan each row") != blamesPool {
 			t.Errorf("%s:\n%s", events, r.Explain())
 		}

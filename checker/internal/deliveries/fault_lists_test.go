@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -102,11 +103,11 @@ func TestEachFaultDecidesVerdict(t *testing.T) {
 	} {
 		for _, fault := range c.faults {
 			t.Run(c.name+"/"+string(fault), func(t *testing.T) {
-				r := checker.JudgeDeliveries(logWithFault(t, c.events, fault))
+				r := judge.Deliveries(logWithFault(t, c.events, fault))
 				if got := rulingOf(&r); got != c.with {
 					t.Errorf("got %q, want %q\n%s", got, c.with, r.Explain())
 				}
-				r = checker.JudgeDeliveries(logWithoutFault(t, c.events, fault))
+				r = judge.Deliveries(logWithoutFault(t, c.events, fault))
 				if got := rulingOf(&r); got != c.without {
 					t.Errorf("without the fault: got %q, want %q\n%s", got, c.without, r.Explain())
 				}
@@ -117,7 +118,7 @@ func TestEachFaultDecidesVerdict(t *testing.T) {
 
 func TestEachBrokenRequestIsStoreError(t *testing.T) {
 	for _, fault := range (faults{deliverylog.LostRequest, deliverylog.LostReply, deliverylog.LostLastReply, deliverylog.ServerError}) {
-		got := checker.CausesIn(logWithFault(t, firstWorks+saveBreaks+firstFails, fault))
+		got := judge.CausesIn(logWithFault(t, firstWorks+saveBreaks+firstFails, fault))
 		if !slices.Equal(got, []model.Cause{model.StoreError}) {
 			t.Errorf("%s: got the causes %v, want only %v", fault, got, model.StoreError)
 		}
@@ -220,7 +221,7 @@ func TestEachFaultShapesFailureText(t *testing.T) {
 // failureText returns the failure in one line, so that a phrase is found wherever the text wraps.
 func failureText(t *testing.T, l *deliverylog.Log) string {
 	t.Helper()
-	r := checker.JudgeDeliveries(l)
+	r := judge.Deliveries(l)
 	if r.Verdict != checker.Violated {
 		t.Fatalf("got %s, want a violation\n%s", r.Verdict, l.Print())
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestBrokenNetworkExplainsDeadLetterOfSameWorker(t *testing.T) {
@@ -24,7 +25,7 @@ lease 500ms
 end 7
 `
 	for worker, want := range map[int]checker.Verdict{1: checker.Pass, 2: checker.Violated} {
-		if r, err := checker.JudgeText(fmt.Sprintf(log, worker)); err != nil || r.Verdict != want {
+		if r, err := judge.Text(fmt.Sprintf(log, worker)); err != nil || r.Verdict != want {
 			t.Errorf("worker %d: %v, want %s:\n%s", worker, err, want, r.Explain())
 		}
 	}

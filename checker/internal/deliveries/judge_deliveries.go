@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -16,20 +16,20 @@ import (
 // returned for a message, and how often the message had its effect. Each guarantee has one function.
 
 // JudgeDeliveries judges what a handler did with its messages.
-func JudgeDeliveries(l *deliverylog.Log, explainer Explainer) report.Report {
+func JudgeDeliveries(l *deliverylog.Log, explainer Explainer) checker.Report {
 	return judgeDeliveries(l, messagelog.AcceptedIn(l), explainer)
 }
 
 // judgement is the report of one log while the judge fills it in.
 type judgement struct {
-	report.Report
+	checker.Report
 	explainer Explainer
 }
 
-func judgeDeliveries(l *deliverylog.Log, accepted []model.Risk, explainer Explainer) report.Report {
-	r := judgement{explainer: explainer, Report: report.Report{
-		Schema: report.Schema, Store: l.Handler, Scenario: "handler", Seed: l.Seed, Verdict: report.Pass, Reached: map[string]int{},
-		Counts: report.Counts{Plans: 1, Operations: 0},
+func judgeDeliveries(l *deliverylog.Log, accepted []model.Risk, explainer Explainer) checker.Report {
+	r := judgement{explainer: explainer, Report: checker.Report{
+		Schema: checker.Schema, Store: l.Handler, Scenario: "handler", Seed: l.Seed, Verdict: checker.Pass, Reached: map[string]int{},
+		Counts: checker.Counts{Plans: 1, Operations: 0},
 	}}
 	if l.OfRelay() {
 		r.judgeRelay(l)
@@ -67,13 +67,13 @@ func judgeDeliveries(l *deliverylog.Log, accepted []model.Risk, explainer Explai
 		switch {
 		case found == nil && m.IsOnlySlow(l):
 			r.Limit = fmt.Sprintf("an effect happened twice while the work took longer than the lease of %v; use a longer lease, and tell the kit with scenarios.HandlerLease", l.Lease)
-			r.Verdict = report.Inconclusive
+			r.Verdict = checker.Inconclusive
 		case found == nil && (l.OfLoop() || m.InLoop) && m.Aside && m.Half && m.Result != nil:
-			r.setDoubt(report.NoteKind(deliverylog.MessageAside), fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail))
+			r.setDoubt(checker.NoteKind(deliverylog.MessageAside), fmt.Sprintf("When %s, a message was put aside with half of its effect: %s. Write all parts in one transaction, or undo the first part before the message becomes a dead letter", l.Scene, m.Result.Detail))
 		case found == nil:
 		case isUnclear:
 			r.Limit = explainer.UnclearPlace(l, unclear.Detail)
-			r.Verdict = report.Inconclusive
+			r.Verdict = checker.Inconclusive
 		case worst == nil || worst.Invariant != model.NoLostEffect && found.Invariant == model.NoLostEffect:
 			worst = found
 		}
@@ -84,7 +84,7 @@ func judgeDeliveries(l *deliverylog.Log, accepted []model.Risk, explainer Explai
 	return r.Report
 }
 
-// count counts a message. Forgiven repeats do not count as more effects: [report.Counts.Unavoidable] has them.
+// count counts a message. Forgiven repeats do not count as more effects: [checker.Counts.Unavoidable] has them.
 func (r *judgement) count(l *deliverylog.Log, m *messagelog.Message) {
 	repeats, forgiven := m.Repeats(l.Lease)
 	wrong := len(repeats)
@@ -124,14 +124,14 @@ func violated(m *messagelog.Message, l *deliverylog.Log) *Violation {
 		finishedIsAcknowledged(m, l))
 }
 
-// fail reports a finding, unless the log excuses it. operation is [report.Reason.WrongOperation].
+// fail reports a finding, unless the log excuses it. operation is [checker.Reason.WrongOperation].
 func (r *judgement) fail(f *Violation, operation int) {
 	if r.excuses(excusesOfRun(), messagelog.FactsOf(f.Log), f) {
 		return
 	}
 	reason := r.reasonOf(f)
 	reason.WrongOperation = operation
-	r.Verdict, r.History, r.Reasons = report.Violated, f.Log.Print(), []report.Reason{reason}
+	r.Verdict, r.History, r.Reasons = checker.Violated, f.Log.Print(), []checker.Reason{reason}
 }
 
 func atMostOneEffect(m *messagelog.Message, l *deliverylog.Log) *Violation {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -70,7 +71,7 @@ func BenchmarkJudgeDeliveries(b *testing.B) {
 			b.Run(fmt.Sprint(c.name, "/", messages), func(b *testing.B) {
 				l := longLog(b, c.first, c.each, messages)
 				for b.Loop() {
-					r := checker.JudgeDeliveries(l)
+					r := judge.Deliveries(l)
 					text := r.Explain()
 					if r.Verdict != c.want {
 						b.Fatal(text)

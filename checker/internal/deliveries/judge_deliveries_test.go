@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -27,7 +28,7 @@ func judged(t *testing.T, lease, events string) checker.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return checker.JudgeDeliveries(l)
+	return judge.Deliveries(l)
 }
 
 func TestJudgeDeliveries(t *testing.T) {

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // judgedLoop judges the log of a loop. Each line of events lacks only its time.
 func judgedLoop(t *testing.T, events string) checker.Report {
 	t.Helper()
-	return checker.JudgeDeliveries(untimedLog(t, events))
+	return judge.Deliveries(untimedLog(t, events))
 }
 
 // untimedLog parses events as [judgedLoop] takes them.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 )
 
 func TestRelayGuarantees(t *testing.T) {
@@ -34,7 +34,7 @@ func TestRelayGuarantees(t *testing.T) {
 	} {
 		steps := strings.Split("m0 delivery=0 w0 relay-tested; "+c.steps+"m0 delivery=0 w0 keeps-order", "; ")
 		const log = "effectonce deliveries 1\nhandler \"h\"\nscene \"it rained\"\nadvice \"\"\nseed 1\nlease 0s\n0s %s\nend %d\n"
-		r, err := checker.JudgeText(fmt.Sprintf(log, strings.Join(steps, "\n0s "), len(steps)))
+		r, err := judge.Text(fmt.Sprintf(log, strings.Join(steps, "\n0s "), len(steps)))
 		got := ""
 		if len(r.Reasons) > 0 {
 			got, _, _ = strings.Cut(r.Explain(), ":")

@@ -17,6 +17,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/advise"
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -106,17 +107,17 @@ type findings struct {
 
 func findingsOf(l *deliverylog.Log) findings {
 	var f findings
-	f.Report = checker.JudgeDeliveries(l)
+	f.Report = judge.Deliveries(l)
 	f.Explained = f.Report.Explain()
 	f.Told = checker.TellDeliveries(l)
-	f.Causes = checker.CausesIn(l)
+	f.Causes = judge.CausesIn(l)
 	if !l.OfRelay() { // only a handler or a loop repeats an effect
-		f.IsExcusedByDelay = checker.ExcusedByDelay(l, l.Lease)
+		f.IsExcusedByDelay = judge.ExcusedByDelay(l, l.Lease)
 	}
 	if f.Report.Verdict == checker.Violated {
 		f.Story = checker.TellStory(l, &f.Report.Reasons[0])
-		f.KnownRisk, f.Risk = checker.KnownRisk(l)
-		f.KnownCell, f.Cell = checker.KnownCell(l)
+		f.KnownRisk, f.Risk = judge.KnownRisk(l)
+		f.KnownCell, f.Cell = judge.KnownCell(l)
 	}
 	return f
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -179,7 +179,7 @@ func overwritesClaimOf(t messagelog.Trace, end time.Duration, successor messagel
 
 // noteAccepted keeps the steps of the first finding that a risk has excused.
 func (r *judgement) noteAccepted(risk model.Risk, f *Violation) {
-	if slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk }) {
+	if slices.ContainsFunc(r.Accepted, func(a checker.AcceptedRisk) bool { return a.Risk == risk }) {
 		return
 	}
 	seen := "a job can be lost after its queue has removed it"
@@ -196,18 +196,18 @@ func (r *judgement) noteAccepted(risk model.Risk, f *Violation) {
 	}
 	reason := r.reasonOf(f)
 	steps := fmt.Sprintf("%s: %s\n\n%s", reason.Wrong, wording.Printable(reason.Sentence), r.explainer.DrawStory(f.Log, &reason))
-	accepted := report.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps}
-	accepted.Evidence = &report.Evidence{Reasons: []report.Reason{reason}, History: f.Log.Print()}
+	accepted := checker.AcceptedRisk{Acceptance: model.Acceptance{Risk: risk}, Seen: seen, Harm: f.harm(), Steps: steps}
+	accepted.Evidence = &checker.Evidence{Reasons: []checker.Reason{reason}, History: f.Log.Print()}
 	r.Accepted = append(r.Accepted, accepted)
 }
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if
 // none explains the log.
-func KnownRisk(l *deliverylog.Log) (report.Finding, model.Risk) {
+func KnownRisk(l *deliverylog.Log) (checker.Finding, model.Risk) {
 	accepted := messagelog.AcceptedIn(l)
 	explains := func(risk model.Risk, with ...model.Risk) bool {
 		r := judgeDeliveries(l, append(slices.Concat(accepted, with), risk), silent{})
-		return r.Verdict == report.Pass && slices.ContainsFunc(r.Accepted, func(a report.AcceptedRisk) bool { return a.Risk == risk })
+		return r.Verdict == checker.Pass && slices.ContainsFunc(r.Accepted, func(a checker.AcceptedRisk) bool { return a.Risk == risk })
 	}
 	// A repeated release needs no lease, so a cell says better what it is about. But a loop or a test with watches has no such cell.
 	isRepeatedRelease := !l.Has(deliverylog.TimePasses) && (l.Has(deliverylog.LostReply) || l.Has(deliverylog.LostLastReply))
@@ -222,14 +222,14 @@ func KnownRisk(l *deliverylog.Log) (report.Finding, model.Risk) {
 		if l.Has(deliverylog.EffectApplied) { // the effect has happened by then, so a dropped save would repeat it
 			fix += " Save the result also if the key is free."
 		}
-		return report.Finding{
+		return checker.Finding{
 			Needs: needs,
 			Fix:   fix + " If your workers always stop in time, accept the risk.",
 			Lines: []string{wording.LineToAccept(model.LateWorker)},
 		}, model.LateWorker
 	}
 	if mayLackInbox(l) && !slices.Contains(accepted, model.CrashRepeatsEffect) && explains(model.CrashRepeatsEffect, model.LateWorker) {
-		found := report.Finding{
+		found := checker.Finding{
 			Needs: "This needs a worker that fails or stalls before it has saved its record.",
 			Fix:   "Store the key with the effect, under a unique index, or send it to the provider. If you can live with that repeat, accept the risk.",
 			Lines: []string{wording.LineToAccept(model.CrashRepeatsEffect)},
@@ -242,12 +242,12 @@ func KnownRisk(l *deliverylog.Log) (report.Finding, model.Risk) {
 	for _, key := range poppedKeys(l) {
 		risk := model.QueueLosesJob(key)
 		if !slices.Contains(accepted, risk) && explains(risk) {
-			return report.Finding{
+			return checker.Finding{
 				Needs: "This needs a crash or a fault after the queue has removed the job.",
 				Fix:   "Use a queue that keeps a job until it is done, or sweep for work that was never done. If a job may be lost then, accept the risk.",
 				Lines: []string{wording.LineToAccept(risk)},
 			}, risk
 		}
 	}
-	return report.Finding{}, ""
+	return checker.Finding{}, ""
 }

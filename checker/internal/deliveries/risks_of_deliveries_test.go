@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -181,7 +182,7 @@ func TestKnownRiskOffersItsLine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found, _ := checker.KnownRisk(l); strings.Join(found.Lines, "\n") != want {
+		if found, _ := judge.KnownRisk(l); strings.Join(found.Lines, "\n") != want {
 			t.Errorf("got %q, want %q", found.Lines, want)
 		}
 	}

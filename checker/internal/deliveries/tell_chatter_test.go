@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -67,7 +68,7 @@ func TestChatterIsFolded(t *testing.T) {
 		"aborted":           {[]string{ping, "EXEC → nil"}, 0},
 	} {
 		l := lostAfter(t, c.steps...)
-		r := checker.JudgeDeliveries(l)
+		r := judge.Deliveries(l)
 		text := r.Explain()
 		if r.Verdict != checker.Violated {
 			t.Fatalf("%s: %s", name, text)
@@ -93,7 +94,7 @@ func TestChatterIsFolded(t *testing.T) {
 }
 
 func TestRepeatedValuesAreCounted(t *testing.T) {
-	r := checker.JudgeDeliveries(lostAfter(t,
+	r := judge.Deliveries(lostAfter(t,
 		"HSET job:<m1> ? ? ? ? ? ? → 3", "HGETALL job:<m1> → a value, a value, a value, a value, 1", "HSET job:<m1> ? ? → 0"))
 	for _, want := range []string{"HSET job:<m1> ? ×6 → 3", "→ a value ×4, 1", "HSET job:<m1> ? ? → 0"} {
 		if !strings.Contains(r.Explain(), want) {

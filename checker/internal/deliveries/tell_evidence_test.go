@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -193,7 +193,7 @@ func TestEvidenceIsMarked(t *testing.T) {
 				first = fmt.Sprintf("shop/a b.go:%d", i)
 			}
 		}
-		r := checker.JudgeDeliveries(logOfLines(t, lines))
+		r := judge.Deliveries(logOfLines(t, lines))
 		if reason := &r.Reasons[0]; reason.SourceIsGeneral { // it blames no line
 			reason.Source, reason.SourceIsGeneral = "", false
 		}
@@ -214,7 +214,7 @@ func TestPollsBetweenOtherStepsAreFolded(t *testing.T) {
 		`2 statement "GET lock → a value"`: 1,
 		`2 statement "INCR tries → 1"`:     4, // a change is no poll
 	} {
-		r := checker.JudgeDeliveries(logOfLines(t, []string{
+		r := judge.Deliveries(logOfLines(t, []string{
 			`1 delivered`, `1 statement "SET lock ? NX → OK"`, `2 delivered`,
 			poll, `1 statement "GET a → nil"`, poll, `1 effect`, poll, `1 statement "DEL lock → 1"`, poll, `1 acknowledged`,
 			`2 statement "GET lock → nil"`, `2 effect`, `2 acknowledged`,

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -50,7 +51,7 @@ func TestWritesAreKeptOrRolledBack(t *testing.T) {
 }
 
 func TestEqualRetriesAreFolded(t *testing.T) {
-	r := checker.JudgeDeliveries(recordedLog(t, "key_without_expiry"))
+	r := judge.Deliveries(recordedLog(t, "key_without_expiry"))
 	if text := r.Explain(); strings.Count(text, "receives the message") > 3 || !strings.Contains(text, "more time") || !strings.Contains(text, "a reply is lost") {
 		t.Error(text)
 	}
@@ -58,7 +59,7 @@ func TestEqualRetriesAreFolded(t *testing.T) {
 
 // Two workers that do the same at once are the mistake, and no retry.
 func TestRaceIsNotFolded(t *testing.T) {
-	r := checker.JudgeDeliveries(recordedLog(t, "takeover_in_loop"))
+	r := judge.Deliveries(recordedLog(t, "takeover_in_loop"))
 	if text := r.Explain(); strings.Contains(text, "more time") || strings.Count(text, "acknowledges the message") != 2 {
 		t.Error(text)
 	}
@@ -66,7 +67,7 @@ func TestRaceIsNotFolded(t *testing.T) {
 
 func TestPictureUsesItsWidth(t *testing.T) {
 	for name := range recordedAdvice() {
-		r := checker.JudgeDeliveries(recordedLog(t, name))
+		r := judge.Deliveries(recordedLog(t, name))
 		_, picture, _ := strings.Cut(r.Explain(), "\n")
 		for line := range strings.Lines(picture) {
 			if utf8.RuneCountInString(line) > 121 && strings.Count(strings.TrimSpace(line), " ") > 0 {
@@ -95,7 +96,7 @@ func TestJobIsNamedOnlyAfterItsOwnMessage(t *testing.T) {
 }
 
 func TestFurtherSituationsOfOldReportAreShown(t *testing.T) {
-	r := checker.JudgeDeliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged"}))
+	r := judge.Deliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged"}))
 	r.Also = []string{"lost when a", "doubled when b"}
 	const want = "It also fails: lost when a\n   It also fails: doubled when b\n"
 	if text := r.Explain(); !strings.HasSuffix(text, want) {
@@ -108,7 +109,7 @@ func TestSetUpOfAQueueIsNoJob(t *testing.T) {
 		`"XGROUP CREATE jobs workers → error BUSYGROUP"`: false,
 		`"LPOP jobs → a value"`:                          true,
 	} {
-		r := checker.JudgeDeliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged", "2 job-begins", "2 statement " + statement}))
+		r := judge.Deliveries(logOfLines(t, []string{"1 delivered", "1 acknowledged", "2 job-begins", "2 statement " + statement}))
 		if text := r.Explain(); strings.Contains(text, "a job for the message") != want {
 			t.Errorf("is %s a job? want %v:\n%s", statement, want, text)
 		}

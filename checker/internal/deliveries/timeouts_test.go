@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -36,8 +37,8 @@ func TestCellCoversOnlyTimeoutThatResemblesIt(t *testing.T) {
 		"a duplicate is tired of waiting":        {marks + slow + secondWorks + goesOn + unsaved, doubled(model.Shutdown), checker.Violated},
 		"slow work that succeeds has not failed": {marks + slow + goesOn + unsaved + secondWorks, doubled(model.FailedWork), checker.Violated},
 	} {
-		without := checker.JudgeDeliveries(logOfLines(t, strings.Split(strings.TrimSuffix(c.events, "; "), "; ")))
-		with := checker.JudgeDeliveries(logOfLines(t, strings.Split(c.events+`2 risk-accepted "`+string(c.cell)+`"`, "; ")))
+		without := judge.Deliveries(logOfLines(t, strings.Split(strings.TrimSuffix(c.events, "; "), "; ")))
+		with := judge.Deliveries(logOfLines(t, strings.Split(c.events+`2 risk-accepted "`+string(c.cell)+`"`, "; ")))
 		if without.Verdict != checker.Violated || with.Verdict != c.want {
 			t.Errorf("%s: %s without the cell, and %s with it; want %s", name, without.Verdict, with.Verdict, c.want)
 		}

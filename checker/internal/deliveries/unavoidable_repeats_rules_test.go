@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -24,7 +25,7 @@ func timedLog(t *testing.T, events string) *deliverylog.Log {
 // judgedAtOnce is like [judgedLoop], but all events happen in the same microsecond.
 func judgedAtOnce(t *testing.T, events string) checker.Report {
 	t.Helper()
-	return checker.JudgeDeliveries(timedLog(t, "0s "+strings.ReplaceAll(events, "; ", "; 0s ")))
+	return judge.Deliveries(timedLog(t, "0s "+strings.ReplaceAll(events, "; ", "; 0s ")))
 }
 
 func TestFaultBetweenEffectsRules(t *testing.T) {
@@ -153,7 +154,7 @@ func TestExcusedByDelayRules(t *testing.T) {
 		{"crash is the excuse", first + "2ms m1 delivery=1 w1 worker-crashed; " + again, time.Second, false},
 		{"repeat has no excuse", first + "2ms m1 delivery=1 w1 acknowledged; " + again, time.Second, false},
 	} {
-		if got := checker.ExcusedByDelay(timedLog(t, c.events), c.delay); got != c.want {
+		if got := judge.ExcusedByDelay(timedLog(t, c.events), c.delay); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -165,7 +166,7 @@ func TestLoopLeaseRules(t *testing.T) {
 		begins = `0s m1 delivery=0 w0 published 0/2 "c"; 0s m1 delivery=1 w1 delivered; `
 		again  = "600ms m1 delivery=2 w2 delivered; 601ms m1 delivery=2 w2 effect; "
 	)
-	judge := func(t *testing.T, events string) checker.Report { return checker.JudgeDeliveries(timedLog(t, events)) }
+	judge := func(t *testing.T, events string) checker.Report { return judge.Deliveries(timedLog(t, events)) }
 	checkRules(t, judge, []ruleCase{
 		{"fast work, late commit", begins + "1ms m1 delivery=1 w1 effect; " + again + "700ms m1 delivery=0 w1 offset-committed 0/2", ruleDoubled},
 		{"work until the end of the lease", begins + "475ms m1 delivery=1 w1 effect; " + again, ruleDoubled},

@@ -1,9 +1,9 @@
 package deliveries
 
 import (
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/wording"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -81,12 +81,12 @@ func violates(m *messagelog.Message, l *deliverylog.Log, id model.InvariantID, w
 type Explainer interface {
 	Explain(*Violation) Explanation
 	// DrawStory draws the steps that show a violation.
-	DrawStory(*deliverylog.Log, *report.Reason) string
+	DrawStory(*deliverylog.Log, *checker.Reason) string
 	// UnclearPlace says why a message that may be in this topic is not proved to be lost.
 	UnclearPlace(l *deliverylog.Log, topic string) string
 }
 
-// Explanation has the fields of [report.Reason] that are text.
+// Explanation has the fields of [checker.Reason] that are text.
 type Explanation struct {
 	Sentence, Shows, Advice, Source string
 	SourceIsGeneral                 bool
@@ -96,12 +96,12 @@ type Explanation struct {
 type silent struct{}
 
 func (silent) Explain(*Violation) Explanation                       { return Explanation{} }
-func (silent) DrawStory(*deliverylog.Log, *report.Reason) string    { return "" }
+func (silent) DrawStory(*deliverylog.Log, *checker.Reason) string   { return "" }
 func (silent) UnclearPlace(_ *deliverylog.Log, topic string) string { return topic }
 
-func (r *judgement) reasonOf(v *Violation) report.Reason {
+func (r *judgement) reasonOf(v *Violation) checker.Reason {
 	text := r.explainer.Explain(v)
-	return report.Reason{
+	return checker.Reason{
 		Invariant:       v.Invariant,
 		Statement:       v.Invariant.Statement(),
 		MessageID:       wording.MessageName(v.Of.Number),

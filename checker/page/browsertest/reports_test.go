@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
@@ -32,7 +34,7 @@ func judged(t *testing.T, history string) *checker.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.Check(h)
+	r := stores.Check(h)
 	r.Test, r.History = "TestShop", history
 	r.Plan, r.RunAgain = "effectonce plan 1\nend 0\n", "env EFFECTONCE_PLAN='effectonce plan 1; end 0' go test -run '^TestShop$' ."
 	return &r
@@ -108,7 +110,7 @@ func ofDeliveries(t *testing.T, log string) *checker.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := checker.JudgeDeliveries(l)
+	r := judge.Deliveries(l)
 	return &r
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
@@ -19,22 +19,22 @@ import (
 const UsualRedelivery = time.Hour
 
 // Stated lists the options of a test that turn off a default check.
-func (c *Config) Stated() (facts []report.StatedFact) {
-	add := func(isStated bool, name report.ServiceFact, arguments string) {
+func (c *Config) Stated() (facts []checker.StatedFact) {
+	add := func(isStated bool, name checker.ServiceFact, arguments string) {
 		if isStated {
-			facts = append(facts, report.StatedFact{Name: name, Line: fmt.Sprintf("%s(%s)", name, arguments)})
+			facts = append(facts, checker.StatedFact{Name: name, Line: fmt.Sprintf("%s(%s)", name, arguments)})
 		}
 	}
 	hasShortWindow := 0 < c.RedeliveryWindow && c.RedeliveryWindow < UsualRedelivery
-	add(c.AllowsPartial, report.AllowPartial, "")
-	add(c.OneAtATime, report.OneAtATime, "")
-	add(c.OneInstance, report.OneInstance, "")
-	add(c.DiesOnPanic, report.DiesOnPanic, "")
-	add(c.OneUser, report.OneUser, "")
-	add(c.MessageID != nil, report.IDs, "…")
-	add(hasShortWindow, report.RedeliveryWindow, DurationInGo(c.RedeliveryWindow))
-	add(c.LogsDeliveries != nil, report.LogsDeliveries, QuotedList(c.LogsDeliveries))
-	add(c.OnlyFirstChanges != nil, report.OnlyFirstChanges, QuotedList(c.OnlyFirstChanges))
+	add(c.AllowsPartial, checker.AllowPartial, "")
+	add(c.OneAtATime, checker.OneAtATime, "")
+	add(c.OneInstance, checker.OneInstance, "")
+	add(c.DiesOnPanic, checker.DiesOnPanic, "")
+	add(c.OneUser, checker.OneUser, "")
+	add(c.MessageID != nil, checker.IDs, "…")
+	add(hasShortWindow, checker.RedeliveryWindow, DurationInGo(c.RedeliveryWindow))
+	add(c.LogsDeliveries != nil, checker.LogsDeliveries, QuotedList(c.LogsDeliveries))
+	add(c.OnlyFirstChanges != nil, checker.OnlyFirstChanges, QuotedList(c.OnlyFirstChanges))
 	return facts
 }
 

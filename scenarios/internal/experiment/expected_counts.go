@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -54,7 +55,7 @@ func expectedCounts(p *plan.Plan) expected {
 }
 
 // check compares the counts with the plan's prediction, the plan with its rates, and the run with the checker's verdict.
-func (r *Row) check(s rowSettings, ran *run.Result, j *checker.Judgement, judge *checker.Judge) {
+func (r *Row) check(s rowSettings, ran *run.Result, j *stores.Judgement, judge *stores.Judge) {
 	wrong := func(format string, a ...any) { r.Wrong = append(r.Wrong, fmt.Sprintf(format, a...)) }
 	if j.Verdict != checker.Pass {
 		report := judge.Report(ran.History, *j)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
@@ -100,7 +101,7 @@ func measureRow(ctx context.Context, g *campaign.Campaign, s rowSettings, number
 	}
 	r.History.Seed = g.Config.Seed
 	row := Row{Semantics: s.semantics, EffectMode: s.mode, AckLoss: s.ackLoss, Crash: s.crash, plan: plan, ran: r}
-	judge := &checker.Judge{ByKey: true}
+	judge := &stores.Judge{ByKey: true}
 	j := r.Judge(judge)
 	row.countEffects(r.History)
 	row.check(s, r, &j, judge)

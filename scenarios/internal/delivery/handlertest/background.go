@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -190,7 +190,7 @@ func (s *suite) modeOfConfirmation(o *playscenes.Outcome) (m mode, isSlow bool) 
 		return m, true
 	}
 	if o.Log.Has(deliverylog.JobOverdue) {
-		_, risk := checker.KnownRisk(o.Log)
+		_, risk := judge.KnownRisk(o.Log)
 		_, keysOfQueue := risk.Split()
 		beginsAgain := keysOfQueue != nil // the kit measures a queue that may lose jobs in another way
 		return s.awaitingSweeper(), s.jobs.WouldAwaitSweeper() && !beginsAgain && !s.startsProcesses()

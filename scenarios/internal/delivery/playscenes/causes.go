@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -16,7 +16,7 @@ import (
 // circumstances, the rarest one first.
 func causesMetBy(message string, whole *deliverylog.Log) (faults, circumstances []model.Cause) {
 	l := partOf(message, whole)
-	faults = checker.CausesIn(l)
+	faults = judge.CausesIn(l)
 	faultsOfBroker := []deliverylog.Step{
 		deliverylog.RefusedCommit, deliverylog.UnseenCommit, deliverylog.OffsetsReset, deliverylog.BrokerDisturbed,
 		deliverylog.PublishHeld, deliverylog.PublishRefused, deliverylog.PublishUnseen,
@@ -105,7 +105,7 @@ func pausesAtWork(l *deliverylog.Log) bool {
 
 // rowOfAccepted returns the causes of the row for a harm that a risk has excused. A cell may have excused a timeout in another row.
 func rowOfAccepted(l *deliverylog.Log, risk model.Risk) []model.Cause {
-	if harm, causes := risk.Cell(); harm != "" && rows.Includes(checker.CausesIn(l), causes) {
+	if harm, causes := risk.Cell(); harm != "" && rows.Includes(judge.CausesIn(l), causes) {
 		return causes
 	}
 	return rowOf("", l, risk)

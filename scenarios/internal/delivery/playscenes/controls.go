@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -144,7 +145,7 @@ func (s *Series) controlStall(ctx context.Context, stalled *Outcome, found func(
 	failsInRealTime := sync.OnceValues(func() (bool, error) { return s.failsUnder(ctx, HoldsStalled, stalled, NoShortcuts) })
 
 	// If a risk explains the violation, GoOn looks for further ones anyway, so the control run can come first.
-	if _, risk := checker.KnownRisk(stalled.Log); risk != "" && !s.Config.StopsAtFirst {
+	if _, risk := judge.KnownRisk(stalled.Log); risk != "" && !s.Config.StopsAtFirst {
 		if fails, err := failsInRealTime(); fails || err != nil {
 			return stallReport, err
 		}

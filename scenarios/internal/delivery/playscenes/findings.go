@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
@@ -73,9 +74,9 @@ func findingOf(r checker.Report, offersCell bool) finding {
 	f := finding{report: r, isConfirmed: true}
 	reason := r.Reasons[0]
 	if l, err := deliverylog.Parse(r.History); err == nil {
-		f.Finding, f.risk = checker.KnownRisk(l)
+		f.Finding, f.risk = judge.KnownRisk(l)
 		if f.risk == "" && offersCell {
-			f.Finding, f.risk = checker.KnownCell(l)
+			f.Finding, f.risk = judge.KnownCell(l)
 		}
 		f.causes = rowOf(reason.MessageID, l, f.risk)
 		if _, ofCell := f.risk.Cell(); f.isCell() && len(ofCell) < len(f.causes) { // that line would give up another row

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
@@ -65,10 +64,10 @@ func (s *Series) copyRaceToLease(r *checker.Report) {
 		if f.When != race || f.Result == checker.RowPartial {
 			continue
 		}
-		further := report.FurtherRow{When: lease, Result: f.Result, Steps: f.Steps, Evidence: f.Evidence}
+		further := checker.FurtherRow{When: lease, Result: f.Result, Steps: f.Steps, Evidence: f.Evidence}
 		if further.Evidence == nil { // it is the report's own failure
 			further.Evidence = findings.EvidenceOf(r)
 		}
-		f.FurtherRows = []report.FurtherRow{further}
+		f.FurtherRows = []checker.FurtherRow{further}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -44,7 +45,7 @@ func hasOnlyRivals(failed *Outcome) bool {
 		return false
 	}
 	hasOddKey := failed.Log.Has(deliverylog.ReusedKey) || failed.Log.Has(deliverylog.UnusualKey)
-	faults := withoutRace(checker.CausesIn(failed.Log))
+	faults := withoutRace(judge.CausesIn(failed.Log))
 	return len(faults) == 0 && !hasOddKey
 }
 

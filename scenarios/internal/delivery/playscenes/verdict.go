@@ -1,12 +1,15 @@
 package playscenes
 
-import "github.com/effectonce/effectonce/checker"
+import (
+	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
+)
 
 // The judge decides what one log means, and [Series.confirm] what several runs mean. No other file below delivery writes a verdict.
 
 // judge takes the verdict from the log alone. A scene whose violation the log excuses has proved nothing.
 func (o *Outcome) judge() {
-	o.Report = checker.JudgeDeliveries(o.Log)
+	o.Report = judge.Deliveries(o.Log)
 	o.Report.Plan = o.Scene.Plan.Print()
 	o.Quote(o.sent)
 	for i := range o.Report.Withdrawn {

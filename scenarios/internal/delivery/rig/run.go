@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
@@ -228,7 +228,7 @@ func (r *Run) addRisks(l *deliverylog.Log) {
 func (r *Run) NeedsRisk() bool {
 	l := r.Recorded("", 0)
 	r.addRisks(l)
-	return len(checker.JudgeDeliveries(l).Accepted) > 0
+	return len(judge.Deliveries(l).Accepted) > 0
 }
 
 // ErrIgnoresServers is for real processes that work without the test's database.

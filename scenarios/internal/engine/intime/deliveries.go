@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -23,13 +23,13 @@ type Deliveries struct {
 func (d Deliveries) OutlastLease() bool {
 	lease := d.Log.Lease
 	if d.Paused > lease { // the plan wants one lease to end, but a second one may have ended, too
-		return d.Unplanned > lease*3/4 && checker.ExcusedByDelay(d.Log, d.Unplanned)
+		return d.Unplanned > lease*3/4 && judge.ExcusedByDelay(d.Log, d.Unplanned)
 	}
 	if d.Paused > 0 && d.secondBeganWithin(lease*9/10) {
 		return false // the rest of the lease is short after a pause, so the plan asks for no more
 	}
 	wantsLease := d.Paused+d.Blocked <= lease*3/4
-	return wantsLease && checker.ExcusedByDelay(d.Log, d.Took)
+	return wantsLease && judge.ExcusedByDelay(d.Log, d.Took)
 }
 
 func (d Deliveries) secondBeganWithin(limit time.Duration) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
@@ -14,7 +15,7 @@ import (
 )
 
 // noteExcused keeps a witness for each accepted risk: the shortest history that passes only because of that risk.
-func (t *Totals) noteExcused(h *history.History, j *checker.Judgement) {
+func (t *Totals) noteExcused(h *history.History, j *stores.Judgement) {
 	for _, risks := range j.Excused {
 		for _, risk := range risks {
 			if known := t.witnesses[risk]; known == nil || len(h.Operations) < len(known.Operations) {
@@ -33,7 +34,7 @@ func (g *Campaign) acceptedRisks(t *Totals) (risks []checker.AcceptedRisk) {
 			isThisRisk := func(other model.Acceptance) bool { return other == a }
 			strict := *h
 			strict.Contract.Accepted = slices.DeleteFunc(slices.Clone(h.Contract.Accepted), isThisRisk)
-			if r := checker.Check(&strict); r.Verdict == checker.Violated {
+			if r := stores.Check(&strict); r.Verdict == checker.Violated {
 				r.Reasons = r.Reasons[:1]
 				risk.Seen = harmOf(a.Risk, &h.Operations[r.Reasons[0].WrongOperation-1])
 				risk.Steps = r.Explain()

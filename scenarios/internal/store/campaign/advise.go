@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -212,7 +213,7 @@ func (g *Campaign) orHiddenTime() string {
 // orTokenPerRecord offers that fact if it explains the history. It accepts a harm, so no run assumes it.
 func orTokenPerRecord(h history.History) string {
 	h.Contract.TokenPerRecord = true
-	if new(checker.Judge).Judge(&h).Verdict != checker.Pass {
+	if new(stores.Judge).Judge(&h).Verdict != checker.Pass {
 		return ""
 	}
 	return " If no worker keeps a claim until its record is gone, state that:\n      Contract: scenarios.Contract{TokenPerRecord: true}"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
@@ -62,7 +62,7 @@ func (g *Campaign) markBlocked(played *diagnose.Played, message model.Key) bool 
 		if calls[i].Key == message && isRefusal(&calls[i]) {
 			calls[i].Blocked = true
 			played.Blocked = true
-			played.Judgement = (&checker.Judge{ByKey: true}).Judge(played.Result.History)
+			played.Judgement = (&stores.Judge{ByKey: true}).Judge(played.Result.History)
 		}
 	}
 	return played.Blocked
@@ -99,7 +99,7 @@ func (g *Campaign) observeBlocking(ctx context.Context, total *Totals, _ time.Ti
 // explainBlocking gives a further red row its steps. The plan has passed only because the run assumes the risk.
 func (g *Campaign) explainBlocking(total *Totals, played *diagnose.Played, causes []model.Cause) {
 	row := checker.Row{When: rows.When(causes...), Result: string(g.harmOfBlocking())}
-	isKnown := func(known report.FurtherRow) bool { return known.When == row.When }
+	isKnown := func(known checker.FurtherRow) bool { return known.When == row.When }
 	if g.blocked == nil || rowOf(g.blocked, g.blocked.Judgement.Reason).When == row.When || slices.ContainsFunc(g.alsoBlocked, isKnown) {
 		return
 	}
@@ -110,7 +110,7 @@ func (g *Campaign) explainBlocking(total *Totals, played *diagnose.Played, cause
 	}
 	r := g.reportFailure(total, played)
 	r.Reasons[0].Headline = headline(row)
-	further := report.FurtherRow{When: row.When, Result: row.Result, Steps: r.Explain(), Evidence: findings.EvidenceOf(&r)}
+	further := checker.FurtherRow{When: row.When, Result: row.Result, Steps: r.Explain(), Evidence: findings.EvidenceOf(&r)}
 	g.alsoBlocked = append(g.alsoBlocked, further)
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -26,16 +25,16 @@ type Campaign struct {
 	// Found receives the report of a violation before its plan shrinks, and that of a finding before the run goes on; nil: unused.
 	Found func(checker.Report)
 
-	spoiled         bool                // see Again
-	reusesSessions  bool                // see confirmOnFreshSessions
-	outside         outside             // known once a plan has failed
-	blocked         *diagnose.Failure   // nil: the campaign has not assumed that a crash blocks a message
-	blockedReasons  []checker.Reason    // of that failure, with their statements
-	alsoBlocked     []report.FurtherRow // of that failure
-	named           []string            // see handwrittenNames
-	budgetEnds      time.Time           // after a finding, only the phases that the table needs go on then; zero: all do
-	earlierFindings int                 // of the test's earlier campaigns
-	announced       []string            // see announce
+	spoiled         bool                 // see Again
+	reusesSessions  bool                 // see confirmOnFreshSessions
+	outside         outside              // known once a plan has failed
+	blocked         *diagnose.Failure    // nil: the campaign has not assumed that a crash blocks a message
+	blockedReasons  []checker.Reason     // of that failure, with their statements
+	alsoBlocked     []checker.FurtherRow // of that failure
+	named           []string             // see handwrittenNames
+	budgetEnds      time.Time            // after a finding, only the phases that the table needs go on then; zero: all do
+	earlierFindings int                  // of the test's earlier campaigns
+	announced       []string             // see announce
 
 	started    time.Time
 	runStarted time.Time    // after the probes

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -105,7 +106,7 @@ func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
 	case (r.Invariant == model.RememberedInWindow || r.Invariant == model.DoneStaysDone) && follows(model.Release, shown, r):
 		return "Release must leave a DONE record alone: workers also release in a defer, and after a completion that returned an error but took effect."
 	}
-	return checker.ContractHint(h, time.Now())
+	return stores.ContractHint(h, time.Now())
 }
 
 func shownOperations(h *history.History, r *checker.Reason) (shown []history.Operation) {
@@ -157,7 +158,7 @@ func (g *Campaign) mayHaveReaper(h *history.History, shown []history.Operation) 
 	}
 	late := *h
 	late.Contract.ClockError = 4 * model.DefaultClockError
-	return checker.Check(&late).Verdict == checker.Pass
+	return stores.Check(&late).Verdict == checker.Pass
 }
 
 // follows reports whether the wrong answer is a grant that comes right after a call of this kind for the same message.

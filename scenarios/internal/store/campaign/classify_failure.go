@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -37,7 +37,7 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 		return g.withoutClaim(reason.Invariant)
 	}
 	var stated model.Contract
-	found.Finding, stated = checker.KnownLimit(h)
+	found.Finding, stated = stores.KnownLimit(h)
 	found.Invariant = reason.Invariant
 	found.call = h.Operations[reason.WrongOperation-1].Kind
 	if found.Lines != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
@@ -54,7 +54,7 @@ func explainFallbacks(found []checker.Finding, seen map[model.Cause]fallbackWitn
 		if !isSeen || offer < 0 {
 			continue
 		}
-		further := report.FurtherRow{When: rows.When(cause), Result: string(witness.harm), Steps: witness.steps, Evidence: witness.evidence}
+		further := checker.FurtherRow{When: rows.When(cause), Result: string(witness.harm), Steps: witness.steps, Evidence: witness.evidence}
 		hasRow := func(f checker.Finding) bool { return f.When == further.When && f.Result == further.Result }
 		if !slices.ContainsFunc(found, hasRow) {
 			found[offer].FurtherRows = append(found[offer].FurtherRows, further)
@@ -127,7 +127,7 @@ func (t *Totals) noteFallbacks(r *run.Result) {
 		if answered == nil {
 			continue
 		}
-		if judged := checker.Check(answered); judged.Verdict == checker.Violated {
+		if judged := stores.Check(answered); judged.Verdict == checker.Violated {
 			judged.Reasons = judged.Reasons[:1]
 			t.fallbacks[cause] = fallbackWitness{harm.Of(answered, &judged.Reasons[0]), judged.Explain(), findings.EvidenceOf(&judged)}
 		}

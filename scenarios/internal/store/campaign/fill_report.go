@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -116,7 +117,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 // reportFailure is the report of a run with a plan that did not pass.
 func (g *Campaign) reportFailure(t *Totals, f *diagnose.Failure) checker.Report {
 	r := g.report(t)
-	judge := checker.Judge{Together: f.Together}
+	judge := stores.Judge{Together: f.Together}
 	judged := judge.Report(f.Result.History, f.Judgement)
 	r.Verdict, r.Limit = judged.Verdict, judged.Limit
 	r.OnlyMissed = false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/findings"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/rows"
@@ -184,7 +185,7 @@ func (l *laterRuns) RunPast(ctx context.Context, latest finding, soFar []finding
 func (g *Campaign) violatesOwnContract(f *diagnose.Failure) bool {
 	h := *f.Result.History
 	h.Contract = g.Target.Contract
-	return new(checker.Judge).Judge(&h).Verdict == checker.Violated
+	return new(stores.Judge).Judge(&h).Verdict == checker.Violated
 }
 
 // Add lists each cause only once for each row. If a call is still wrong in the same way after the run has assumed

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
@@ -16,7 +17,7 @@ type cellID struct {
 }
 
 // addToMatrix counts what became of the messages, by effect mode.
-func (t *Totals) addToMatrix(p *plan.Plan, r *run.Result, j *checker.Judgement) {
+func (t *Totals) addToMatrix(p *plan.Plan, r *run.Result, j *stores.Judgement) {
 	if len(r.Chaos.ToxicHits) > 0 {
 		hits := map[string]int{}
 		for _, toxic := range plan.NetworkFaults() { // the report also lists those that hit nothing

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -26,7 +27,7 @@ func doubtAboutError(f *diagnose.Failure) string {
 	}
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
 	shown = slices.DeleteFunc(shown, func(o history.Operation) bool { return !hasFailed(o) || o.Fault != 0 })
-	if len(shown) == 0 || new(checker.Judge).Judge(&excused).Verdict == checker.Violated {
+	if len(shown) == 0 || new(stores.Judge).Judge(&excused).Verdict == checker.Violated {
 		return ""
 	}
 	last := shown[len(shown)-1]

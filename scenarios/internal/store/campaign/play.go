@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goexit"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
@@ -23,8 +24,8 @@ import (
 type playOptions struct {
 	drawn        *plan.Drawn   // names a random plan in the sandbox's plan file, which is quicker than printing it
 	fresh        bool          // in a namespace that no plan has used
-	checkTwice   bool          // see [checker.Judge.CheckTwice]
-	together     []model.Key   // see [checker.Judge.Together]
+	checkTwice   bool          // see [stores.Judge.CheckTwice]
+	together     []model.Key   // see [stores.Judge.Together]
 	traced       bool          // see [run.Execution.Traced]
 	isControl    bool          // of agesUnlikeClock, which is not asked again
 	waitsInCalls bool          // see [run.Execution.WaitsInCalls]
@@ -60,7 +61,7 @@ func (g *Campaign) play(ctx context.Context, b *sandbox.Sandbox, p *plan.Plan, o
 		}
 		switch {
 		case !o.isControl && g.agesUnlikeClock(ctx, played):
-			played.Judgement = checker.Judgement{Verdict: checker.Pass, Counts: checker.Counts{Plans: 1}} // its calls prove nothing
+			played.Judgement = stores.Judgement{Verdict: checker.Pass, Counts: checker.Counts{Plans: 1}} // its calls prove nothing
 			b.Discard()
 		case r.Known != nil || !played.Passed():
 			b.Discard() // no later plan may meet a wrong record

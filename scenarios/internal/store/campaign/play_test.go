@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -33,7 +34,7 @@ func TestRunIsRepeatedAfterClockChange(t *testing.T) {
 		runs := 0
 		played, err := untilClockIsSteady(t.Context(), func() (*diagnose.Played, error) {
 			runs++
-			return &diagnose.Played{Result: c.results[runs-1], Judgement: c.results[runs-1].Judge(&checker.Judge{})}, nil
+			return &diagnose.Played{Result: c.results[runs-1], Judgement: c.results[runs-1].Judge(&stores.Judge{})}, nil
 		})
 		j := played.Judgement
 		if err != nil || j.Verdict != c.want || runs != len(c.results) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -18,7 +19,7 @@ func TestWhichJobCounts(t *testing.T) {
 			Now: model.InstantOf(time.Unix(1, 0)), Lease: time.Minute, Call: 1, Return: 2, Answer: answer}
 		return failedPlan{&diagnose.Failure{
 			Result:    &run.Result{History: &history.History{Operations: []history.Operation{call}}},
-			Judgement: checker.Judgement{Verdict: v, Reason: &checker.Reason{Operations: []int{1}}},
+			Judgement: stores.Judgement{Verdict: v, Reason: &checker.Reason{Operations: []int{1}}},
 		}}
 	}
 	refusal := history.Answer{Outcome: model.OK}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/report"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
@@ -38,7 +37,7 @@ func (g *Campaign) questions() (open []checker.Note) {
 func (g *Campaign) doubtOf(cause model.Cause) string {
 	causeOf := map[note.Kind]model.Cause{note.HiddenRefusal: model.CrashedWorker, note.ShortWindow: rows.Redelivery}
 	if slices.ContainsFunc(g.questions(), func(question checker.Note) bool { return causeOf[question.Kind] == cause }) {
-		return report.OpenQuestion
+		return checker.OpenQuestion
 	}
 	return ""
 }
@@ -59,13 +58,13 @@ func (g *Campaign) statedContract() model.Contract {
 }
 
 // statedFacts lists the fields of the contract that turn off a default check.
-func (g *Campaign) statedFacts() (facts []report.StatedFact) {
+func (g *Campaign) statedFacts() (facts []checker.StatedFact) {
 	stated := g.statedContract()
 	if stated.AcceptsKey != nil {
-		facts = append(facts, report.StatedFact{Name: report.AcceptsKey, Line: "Contract.AcceptsKey"})
+		facts = append(facts, checker.StatedFact{Name: checker.AcceptsKey, Line: "Contract.AcceptsKey"})
 	}
 	if g.hasShortTTL() && stated.Redelivery > 0 {
-		facts = append(facts, report.StatedFact{Name: report.RedeliveryWindow, Line: "Contract.Redelivery: " + config.DurationInGo(stated.Redelivery)})
+		facts = append(facts, checker.StatedFact{Name: checker.RedeliveryWindow, Line: "Contract.Redelivery: " + config.DurationInGo(stated.Redelivery)})
 	}
 	return facts
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
@@ -118,7 +119,7 @@ func TestScheduleReplaysAlike(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			run := fmt.Sprintln(r.Judge(&checker.Judge{}).Verdict)
+			run := fmt.Sprintln(r.Judge(&stores.Judge{}).Verdict)
 			for _, s := range r.Statements() {
 				run += fmt.Sprintln(s.Worker, strings.Fields(s.Text)[0])
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
@@ -151,7 +152,7 @@ func TestCulpritIsGuiltyOrUnknown(t *testing.T) {
 	for name, c := range culprits {
 		t.Run(name, func(t *testing.T) {
 			h := historyOf(t, c.calls)
-			r := checker.Check(h)
+			r := stores.Check(h)
 			if r.Verdict != checker.Violated {
 				t.Fatalf("the history is %s", r.Verdict)
 			}

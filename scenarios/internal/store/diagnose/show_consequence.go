@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -209,6 +210,6 @@ func (r *Shrinker) WithOtherMessages(ctx context.Context, f *Failure) *Failure {
 			seen[o.Key], with.Together = true, append(with.Together, o.Key)
 		}
 	}
-	with.Judgement = f.Result.Judge(&checker.Judge{Together: with.Together})
+	with.Judgement = f.Result.Judge(&stores.Judge{Together: with.Together})
 	return &with
 }

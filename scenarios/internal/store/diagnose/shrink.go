@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
@@ -21,7 +22,7 @@ import (
 type Played struct {
 	Plan      *plan.Plan
 	Result    *run.Result
-	Judgement checker.Judgement
+	Judgement stores.Judgement
 	// Together are the messages of the plan if it fails only because of the calls for all of them.
 	Together []model.Key
 	// Blocked says that each answer was right, but the claim of a crashed worker has kept a message from its effect.
@@ -178,7 +179,7 @@ func (r *Shrinker) asGood(f *Failure) bool {
 	// TypedAnswers is the reason if there is no better one. And an effect that seemed lost was confused with another
 	// message's effect if two keys are enough to show that.
 	saysMore := was == model.TypedAnswers || was == model.NoLostEffect && is == model.KeysIndependent
-	return len(f.Plan.Steps) < len(r.best.Plan.Steps) && (checker.IsWider(is, was) || saysMore)
+	return len(f.Plan.Steps) < len(r.best.Plan.Steps) && (stores.IsWider(is, was) || saysMore)
 }
 
 // clearsRefusedCall reports whether a plan shows that a call was blamed wrongly. That call has returned an error, and seemed to have

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -43,7 +44,7 @@ func runWithoutStore(_ context.Context, p *plan.Plan, _ bool) (*run.Result, erro
 func judging(runPlan func(context.Context, *plan.Plan, bool) (*run.Result, error)) func(context.Context, *plan.Plan, bool) (*Played, error) {
 	return func(ctx context.Context, p *plan.Plan, fresh bool) (*Played, error) {
 		r, err := runPlan(ctx, p, fresh)
-		return &Played{Plan: p, Result: r, Judgement: r.Judge(&checker.Judge{})}, err
+		return &Played{Plan: p, Result: r, Judgement: r.Judge(&stores.Judge{})}, err
 	}
 }
 
@@ -54,7 +55,7 @@ func fail(t *testing.T, text string) *Failure {
 		t.Fatal(err)
 	}
 	r, _ := runWithoutStore(t.Context(), p, true)
-	j := r.Judge(&checker.Judge{})
+	j := r.Judge(&stores.Judge{})
 	if j.Verdict != checker.Violated {
 		t.Fatalf("the plan does not fail: %s", j.Verdict)
 	}

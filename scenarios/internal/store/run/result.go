@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
@@ -131,7 +132,7 @@ func (r *Result) isLeftOut(reason *checker.Reason) bool {
 
 // Judge decides what the history shows. If the machine's clock was set, what looks wrong may be right; if deliveries are
 // left, what looks right may be wrong.
-func (r *Result) Judge(by *checker.Judge) checker.Judgement {
+func (r *Result) Judge(by *stores.Judge) stores.Judgement {
 	j := by.Judge(r.History)
 	if j.Verdict == checker.Violated && !r.Flood.IsWrong && r.isLeftOut(j.Reason) {
 		r.Known = j.Reason

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
-	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -25,7 +25,7 @@ type Sandbox struct {
 	// ReusesSessions lets the connections of one namespace reuse Postgres backends.
 	ReusesSessions bool
 	// Judge keeps its buffers from plan to plan.
-	Judge checker.Judge
+	Judge stores.Judge
 
 	skipsCleanUp bool // for the next plan only
 	namespace    namespace
