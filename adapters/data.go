@@ -40,7 +40,7 @@ type Data struct {
 	// SetTimeZone gives new sessions a zone such as "+09:00", as the server's default would. The empty offset undoes that. It
 	// returns [errors.ErrUnsupported] if the DSN or the schema names a zone.
 	SetTimeZone func(ctx context.Context, namespace, offset string) error
-	// StatedOffsets are those of [Database.TimeZone]: that of today, and then any other that the zone has in the year.
+	// StatedOffsets are those of scenarios.Database.TimeZone: that of today, and then any other that the zone has in the year.
 	StatedOffsets []string
 	// Unacknowledged returns a number for each entry that a consumer group has read, by stream and group, in the stream's order.
 	// The number says how often a pending entry was delivered. It is 0 for an acknowledged one.
@@ -48,4 +48,25 @@ type Data struct {
 	// IsFile says that the database has no network, and one lock for all writers. The package sqlitetest sets it.
 	IsFile bool
 	_      struct{}
+}
+
+// StoreServer is what a scenarios.Database needs for [Database.Store]. The packages pgtest, mariadbtest and redistest fill it in.
+type StoreServer struct {
+	// Control, Settled and File are the fields of [Harness]. They are optional.
+	Control func(ctx context.Context, addr string) error
+	Settled func(ctx context.Context, namespace string) error
+	File    func(namespace string) File
+	// Shared reports whether a namespace sees the keys of others. Its keys then get a prefix. Nil means never.
+	Shared func(namespace string) bool
+	// Size counts the rows of each table, or the entries of each key that does not expire. It is optional.
+	Size func(ctx context.Context, namespace string) (map[string]int, error)
+	// AgeTexts is [Data.Age] for a store with times in its texts. It asks moves about each place in a text or in JSON that holds a
+	// time. It is optional.
+	// If a TTL can end a binary value, moves gets the empty place for it, and the value stays.
+	AgeTexts func(ctx context.Context, namespace string, by time.Duration, moves func(place string) bool) error
+	// Precision is that of the server's times.
+	Precision time.Duration
+	// Gaps say what a pass on this server does not check.
+	Gaps []string
+	_    struct{}
 }

@@ -9,7 +9,7 @@ import (
 // Handler is a team's own message handler: the function that its consume loop calls for each delivery. A nil error
 // acknowledges the message. After an error the broker delivers it again.
 //
-// The kit reads the effects from your own data, see [Database.Watch]. Or call [Message.ApplyTx] or [Message.Apply] where the
+// The kit reads the effects from your own data, see scenarios.Database.Watch. Or call [Message.ApplyTx] or [Message.Apply] where the
 // handler would book the payment or write the order:
 //
 //	func(ctx context.Context, m scenarios.Message) error {

@@ -8,7 +8,7 @@ import (
 )
 
 // Harness tells the kit how to open the code under test, how to reach its server, and how to break it. Pass it to
-// scenarios.Test. The methods of [Database] usually fill it in.
+// scenarios.Test. The methods of scenarios.Database usually fill it in.
 //
 // A store that lives in the test's process needs two fields:
 //
@@ -52,11 +52,11 @@ type Harness struct {
 	// server faults. Server, Control and Settled need it.
 	Upstream string
 	// MoreUpstreams are further servers of a handler, such as a Redis beside its Postgres. The proxy of each worker stands in
-	// front of them, too. [Both] fills them in.
+	// front of them, too. scenarios.Both fills them in.
 	MoreUpstreams []string
 	// Data has one entry for Upstream and one for each of MoreUpstreams. It is optional.
 	Data []Data
-	// Hooks watch and seed the data of a handler or a loop. [Database.Watch] and its neighbours fill them in.
+	// Hooks watch and seed the data of a handler or a loop. scenarios.Database.Watch and its neighbours fill them in.
 	Hooks []Hook
 	// Server can kill, pause and restart the server. Without it the kit tests no server crashes.
 	Server Server

@@ -17,7 +17,7 @@ type Loop struct {
 	// Run is one instance of the team's program. It runs until ctx ends. If it returns earlier, the kit starts it again, as a
 	// supervisor does.
 	Run func(ctx context.Context, env LoopEnv) error
-	// OpenWriter is set if Run is an outbox relay, see [Database.Relay]. It opens one process that writes events.
+	// OpenWriter is set if Run is an outbox relay, see scenarios.Database.Relay. It opens one process that writes events.
 	OpenWriter func(env LoopEnv) (Writer, error)
 	// Body makes the body of a message. nil: the body is JSON with the fields id, customer and amount.
 	Body func(id string) []byte

@@ -14,17 +14,6 @@ type Event struct {
 // Writer writes one event, in one transaction with the business change.
 type Writer func(context.Context, Event) error
 
-// Relay returns a harness for an outbox relay between this database and the broker of l. run is one instance of the relay. The
-// broker must be a [Recorder], and its proxies must be [Interceptor]s.
-func (d Database[DB]) Relay(l *Loop, write func(context.Context, LoopEnv, DB, Event) error, run func(context.Context, LoopEnv, DB) error) Harness {
-	l.OpenWriter = func(env LoopEnv) (Writer, error) {
-		db, err := d.open(env.Env)
-		writer := func(ctx context.Context, e Event) error { return write(ctx, env, db, e) }
-		return writer, err
-	}
-	return d.Loop(l, run)
-}
-
 // Publication is a message that a consumer could read.
 type Publication struct {
 	Topic     string // or the stream, or the queue

@@ -83,13 +83,13 @@ func allowedVariables() map[string]string {
 		"scenarios/internal/plan.Epoch":                      instant,
 		"adapters/postgres.firstInstant":                     instant,
 		"adapters/postgres.endOfTime":                        instant,
-		"adapters/broken.beginScript":                        script,
-		"adapters/broken.indexScript":                        script,
-		"adapters/broken.completeScript":                     script,
-		"adapters/broken.pruneScript":                        script,
-		"adapters/broken.releaseScript":                      script,
-		"adapters/broken.ttlScript":                          script,
-		"adapters/broken.effectScript":                       script,
+		"scenarios/internal/fixture/flawed.beginScript":      script,
+		"scenarios/internal/fixture/flawed.indexScript":      script,
+		"scenarios/internal/fixture/flawed.completeScript":   script,
+		"scenarios/internal/fixture/flawed.pruneScript":      script,
+		"scenarios/internal/fixture/flawed.releaseScript":    script,
+		"scenarios/internal/fixture/flawed.ttlScript":        script,
+		"scenarios/internal/fixture/flawed.effectScript":     script,
 	}
 }
 

@@ -129,7 +129,7 @@ func TestOnlyDockerCommandNeedsTestcontainers(t *testing.T) {
 }
 
 func TestOnlyTestsImportBrokenStores(t *testing.T) {
-	broken := module + "/adapters/broken"
+	broken := module + "/scenarios/internal/fixture/flawed"
 	for path, p := range list(t) {
 		if !inModule(path) || strings.HasPrefix(path, module+"/scenarios/internal/fixture/") || path == broken || strings.HasPrefix(path, broken+"/") {
 			continue

@@ -2,7 +2,6 @@ package scenarios
 
 import (
 	"context"
-	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
@@ -10,26 +9,13 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/handlertest"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
-	"github.com/effectonce/effectonce/scenarios/internal/store/fakeclock"
 )
-
-// Database is a server with your schema. DB is what one worker gets of it, such as a *sql.DB. The packages pgtest, mariadbtest
-// and redistest make one.
-//
-// Its methods Watch, WatchFunc, Seed, SeedSQL, DeadLetters and Cleanup describe your data, and each returns a new Database.
-// Handler, Service and Store return the [Harness] for [Test]. They are documented at [adapters.Database]:
-//
-//	go doc github.com/effectonce/effectonce/adapters.Database
-//
-// A watch ignores serials and generated ids. It misses a time that is wrong by up to 30 minutes. For a date, or a time without
-// seconds, that limit is 26 hours.
-type Database[DB any] = adapters.Database[DB]
 
 // Handler is your code for one delivery:
 //
 //	func(ctx context.Context, m scenarios.Message) error
 //
-// nil acknowledges the message. After an error the message comes again. Give a handler to [adapters.Database.Handler] or
+// nil acknowledges the message. After an error the message comes again. Give a handler to [Database.Handler] or
 // [InProcess]. See [adapters.Handler].
 //
 // The test of a handler has these limits:
@@ -47,9 +33,6 @@ type Handler = adapters.Handler
 //
 //	go doc github.com/effectonce/effectonce/adapters.Message
 type Message = adapters.Message
-
-// Two is what a worker gets of [Both]: a struct with the fields First and Second.
-type Two[A, B any] = adapters.Two[A, B]
 
 // Harness tells [Test] how to open the code under test, and how to break its server. A [Database], [InProcess], [InMemory] or
 // the package of a broker usually makes it. Its fields are documented at [adapters.Harness].
@@ -86,144 +69,6 @@ type Consumer = adapters.Consumer
 // [adapters.BatchConsumer].
 type BatchConsumer = adapters.BatchConsumer
 
-// Store names the functions of a dedup store. It is a [ByClaim], a [ByKey], a [Marker] or an [Inbox]. [adapters.Store] says what the kit
-// tries with it.
-//
-// Each of the four types shows a literal to copy. Return it from the function that you pass to [InMemory], or to the method Store
-// of a [Database]. The documentation of the packages pgtest and redistest has a whole test.
-//
-// The test has to know how a DONE message is forgotten:
-//   - Prune removes the messages that were completed before its cut-off.
-//   - TTL is the time after which the store may forget one.
-//   - Forever says that it never does.
-//
-// When the kit ages a store's data, it leaves a time in a text as it is if moving it would change a key, a token or a stored result.
-//
-// These bugs pass, because each looks like an answer that is right for some store:
-//   - Two racing workers both get "busy".
-//   - Begin wrongly refuses a message just before another worker completes it.
-//   - A TTL is up to three times too long.
-//   - The lease is used up while Begin waits for a lock.
-//   - Complete fails, and removes its own DONE or claim.
-//   - Complete hides an error, and the claim that it leaves ends when DONE would have ended.
-//   - Another payload takes over an abandoned claim, and then gets the late worker's response.
-//   - The store changes an empty, null or binary response.
-//   - With Cap, a live claim is evicted after more than 1,000 others. The pass says if it saw that.
-//   - With Cap, a takeover keeps the first claim's place in the order of eviction.
-//
-// The test can also miss:
-//   - a forgotten rollback with database/sql, which rolls back when the call's context ends
-//   - in a large cache, a key that is evicted too early after it has come again
-//   - a clean-up job that leaves some expired records behind
-//   - endless growth of a table that only Complete uses, because it counts as business data
-//   - a race between two calls of one owner, if a claim belongs to the replica that made it
-//   - the renewals of a lock whose lease the kit ages; test such a lock with [Idempotent]
-//   - a mishandled error of the effect, if the store drops it, panics, backs off, executes Call.SQL, or completes by key
-type Store = adapters.Store
-
-// ByClaim is a [Store] whose Begin returns a claim of type C, such as a token. Complete returns an error if another worker has
-// taken the claim over.
-//
-//	return scenarios.ByClaim[string]{
-//		ErrBusy: errBusy, // Begin returns it while another worker has the message
-//		Begin: func(ctx context.Context, c scenarios.Call) (token string, granted bool, err error) {
-//			return store.Begin(ctx, c.Key(), c.Lease())
-//		},
-//		Complete: func(ctx context.Context, c scenarios.Call, token string) error {
-//			return store.Complete(ctx, c.Key(), token)
-//		},
-//		Release: func(ctx context.Context, c scenarios.Call, token string) error {
-//			return store.Release(ctx, c.Key(), token)
-//		},
-//		Prune: func(ctx context.Context, before time.Time) (removed int, err error) {
-//			return store.Prune(ctx, before)
-//		},
-//	}
-//
-// Set Begin, Complete, and one of Prune, TTL and Forever. For a DONE message, Begin returns false or the error in ErrDone. If it
-// refuses a held message in the same way, the test fails as inconclusive. All fields are documented at [adapters.ByClaim].
-type ByClaim[C any] = adapters.ByClaim[C]
-
-// ByKey is a [Store] whose Begin returns only whether it granted the claim.
-//
-//	return scenarios.ByKey{
-//		ErrBusy: errBusy, // Begin returns it while another worker has the message
-//		Begin: func(ctx context.Context, c scenarios.Call) (granted bool, err error) {
-//			return store.Begin(ctx, c.Key(), c.Lease())
-//		},
-//		Complete: func(ctx context.Context, c scenarios.Call) error {
-//			return store.Complete(ctx, c.Key())
-//		},
-//		Release: func(ctx context.Context, c scenarios.Call) error {
-//			return store.Release(ctx, c.Key())
-//		},
-//		TTL: 24 * time.Hour,
-//	}
-//
-// Set Begin, Complete, and one of Prune, TTL and Forever. For a DONE message, Begin returns false or the error in ErrDone. If it
-// refuses a held message in the same way, the test fails as inconclusive. All fields are listed at [adapters.ByKey].
-//
-// If Complete calls Call.ApplyTx, it must skip the effect of a message that is already DONE.
-//
-// Such a store cannot refuse a worker that comes back after its lease, so the test has to [Accept] the risk [LateWorker].
-type ByKey = adapters.ByKey
-
-// Marker is a [Store] whose single call checks and marks a message, as SET NX does. Release removes the mark after the work has
-// failed.
-//
-//	return scenarios.Marker{
-//		Mark: func(ctx context.Context, c scenarios.Call) (isNew bool, err error) {
-//			return store.Mark(ctx, c.Key())
-//		},
-//		Release: func(ctx context.Context, c scenarios.Call) error {
-//			return store.Release(ctx, c.Key())
-//		},
-//		TTL: 24 * time.Hour,
-//	}
-//
-// Set Mark, and one of Prune, TTL and Forever. All fields are documented at [adapters.Marker].
-//
-// A crash after the mark loses the message, so the test has to [Accept] the risk [CrashBlocksMessage].
-type Marker = adapters.Marker
-
-// Inbox is a [Store] that records a message and its effect in one transaction. Once returns false for a duplicate.
-//
-//	return scenarios.Inbox{
-//		Once: func(ctx context.Context, c scenarios.Call) (applied bool, err error) {
-//			return store.Once(ctx, c.Key(), func(tx *sql.Tx) error { return c.ApplyTx(ctx, tx) })
-//		},
-//		Prune: func(ctx context.Context, before time.Time) (removed int, err error) {
-//			return store.Prune(ctx, before)
-//		},
-//	}
-//
-// Set Once, and one of Prune, TTL and Forever. All fields are documented at [adapters.Inbox].
-type Inbox = adapters.Inbox
-
-// Call has the arguments for one function of a [Store]. Pass on those that your store takes. [adapters.Call] has the details of
-// these methods:
-//
-//	Key() string          // identifies the message
-//	Consumer() string     // the first half of a key in two parts
-//	ID() string           // the second half
-//	Now() time.Time       // the worker's time
-//	Lease() time.Duration // how long the claim of a Begin or an Extend lasts
-//
-//	Fingerprint() string  // a hash of the payload
-//	Result() []byte       // the handler's response, for a Complete that stores it
-//	Replay(result []byte) // takes the stored response that Begin has found
-//
-//	ApplyTx(ctx context.Context, tx any) error // makes the effect in the store's transaction
-//	Apply(ctx context.Context) error           // makes the effect of a store in memory
-//	SQL() string                               // the effect as a statement
-//
-// After a release or the end of the lease, a store may refuse another fingerprint. It may also grant the claim, and must then
-// keep the new fingerprint. If two workers have completed a message by key, either result is right.
-//
-// The effect of one message fails in at most two calls, because a store may give up at the third. If the store then backs off,
-// that must end within Contract.Redelivery, or within 5 s if plans wait in real time.
-type Call = adapters.Call
-
 // Contract states facts about a store, such as its clock and its precision. The zero value is the strictest. Its fields are
 // documented at [model.Contract].
 type Contract = model.Contract
@@ -246,38 +91,6 @@ func InProcess(open func() Handler) Harness {
 	return Harness{OpenHandler: func(context.Context, Env) (Handler, error) { return open(), nil }}
 }
 
-// InMemory makes a [Harness] for a store in the test's process. open makes a new, empty store, and names its functions in a
-// [ByKey], a [ByClaim], a [Marker] or an [Inbox]. The example of each of these types calls InMemory. See also [adapters.InMemory].
-//
-// The test can miss a race that needs a window of a few nanoseconds. It does not see what a clean-up job on the real clock
-// removes.
-func InMemory(open func() Store) Harness { return adapters.InMemory(open) }
-
-// AnyServer is a TCP server that the kit does not know. See [adapters.AnyServer].
-type AnyServer = adapters.AnyServer
-
-// OnServer makes a [Harness] for a store on any TCP server. open connects one worker to addr. See also [adapters.OnServer].
-//
-// The kit breaks only the network of such a server, so it misses a store that mishandles the server's error replies.
-func OnServer(s AnyServer, open func(addr string) Store) Harness { return adapters.OnServer(s, open) }
-
-// InMemoryWithFakeClock is [InMemory] for a store that reads time.Now. Each store lives in a testing/synctest bubble, where hours
-// pass at once. So it keeps the lease and the TTL of production.
-//
-// open has to make every channel, context and goroutine of the store. The use of a bubble's channel from outside is a fatal error,
-// and a clock goroutine of a whole package does not follow the fake clock. So end the store in its field Close, and never use
-// t.Cleanup or t.Context() in open.
-//
-// A janitor goroutine need not stop. Give it an interval of a minute, because one that ticks each second makes the test slow.
-// The clock cannot move while the store waits for I/O or sleeps under a lock, and the test then ends with an error. If the
-// lease is above 5 s and the TTL above 10 s, they may be wrong by a second; set Contract.Precision for a stricter check.
-//
-// The test misses a race between a call and a janitor or a background write.
-func InMemoryWithFakeClock(t *testing.T, open func() Store) Harness {
-	t.Context().Done() // a context makes its channel at the first use, which must not be in a bubble
-	return adapters.InMemoryOn(func() adapters.FakeClock { return fakeclock.Start(t) }, open)
-}
-
 // Must returns v. It panics on an error, and the test of a handler then reports that error. It keeps the function that opens
 // a handler short.
 func Must[T any](v T, err error) T { return handlertest.Must(v, err) }
@@ -285,9 +98,6 @@ func Must[T any](v T, err error) T { return handlertest.Must(v, err) }
 // PerNamespace makes one S for each namespace, the first time it is needed: a store, a consumer's database, or a ledger of
 // effects. See [adapters.PerNamespace].
 func PerNamespace[S any](open func() S) *Spaces[S] { return adapters.PerNamespace(open) }
-
-// Both joins two databases on two servers, such as a Postgres and the Redis beside it. See [adapters.Both].
-func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] { return adapters.Both(a, b) }
 
 // Shared makes a [Harness].Open for a store that lives in the test's process. All workers of a namespace share one store. See
 // [adapters.Shared].

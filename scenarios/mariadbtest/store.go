@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // forStore changes db for the test of a store.
-func forStore[DB any](db *adapters.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string),
+func forStore[DB any](db *scenarios.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string),
 	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
 	faults, gaps := allFaults(d.disconnect)

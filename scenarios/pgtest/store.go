@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
@@ -23,7 +24,7 @@ type takenServer interface {
 
 // forStore changes db for the test of a store. A namespace may get the database of an earlier one, so each function looks up
 // the database's name first.
-func forStore[DB any](t testing.TB, db *adapters.Database[DB], d *databases, server takenServer, version string,
+func forStore[DB any](t testing.TB, db *scenarios.Database[DB], d *databases, server takenServer, version string,
 	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
 	faults, gaps := server.AllFaults(d.disconnect)

@@ -30,6 +30,7 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlite"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
@@ -44,7 +45,7 @@ import (
 // each worker, unless the DSN sets them.
 //
 // The result takes a Store, a Handler or a Service, with seeds and watches. It takes no loop and no relay.
-func Database(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.DB] {
+func Database(t testing.TB, driver, dsn, schema string) scenarios.Database[*sql.DB] {
 	t.Helper()
 	all := newFiles(t, driver, dsn, schema)
 	steps, err := sqlite.ListenForSteps()
@@ -72,7 +73,7 @@ func Database(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.D
 // pool, so the store may lock in memory. Their calls race in lockstep, and a failure shows no statements.
 //
 // It is only for a store. For a handler, use [Database] with scenarios.OneInstance.
-func OneProcess(t testing.TB, driver, dsn, schema string) adapters.Database[*sql.DB] {
+func OneProcess(t testing.TB, driver, dsn, schema string) scenarios.Database[*sql.DB] {
 	t.Helper()
 	all := newFiles(t, driver, dsn, schema)
 	server := all.server()
@@ -80,8 +81,8 @@ func OneProcess(t testing.TB, driver, dsn, schema string) adapters.Database[*sql
 	return all.database(server, func(_ context.Context, f *file, _ string) *sql.DB { return f.shared })
 }
 
-func (all *files) database(server adapters.StoreServer, connect func(alive context.Context, f *file, proxy string) *sql.DB) adapters.Database[*sql.DB] {
-	return adapters.Database[*sql.DB]{
+func (all *files) database(server adapters.StoreServer, connect func(alive context.Context, f *file, proxy string) *sql.DB) scenarios.Database[*sql.DB] {
+	return scenarios.Database[*sql.DB]{
 		Prepare: all.create,
 		Drop:    all.remove,
 		Effects: all.effects,
@@ -105,7 +106,7 @@ func (all *files) database(server adapters.StoreServer, connect func(alive conte
 		Connect: func(context.Context, string, []string) (*sql.DB, error) {
 			return nil, errors.New("sqlitetest.OneProcess is for stores: test a handler with sqlitetest.Database and scenarios.OneInstance")
 		},
-		ForStore: func(d *adapters.Database[*sql.DB], retries int) (adapters.StoreServer, error) {
+		ForStore: func(d *scenarios.Database[*sql.DB], retries int) (adapters.StoreServer, error) {
 			d.Connect = func(alive context.Context, namespace string, addrs []string) (*sql.DB, error) {
 				return connect(alive, all.Get(namespace), addrs[0]), nil
 			}

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/sqlitetest"
 )
@@ -117,7 +116,7 @@ func calls() map[string]func(*side, example) {
 
 type comparison struct {
 	driver, parameters string
-	kit                adapters.Database[*sql.DB]
+	kit                scenarios.Database[*sql.DB]
 }
 
 func newComparison(t *testing.T, driver, parameters string) comparison {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/experiment"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -28,7 +28,7 @@ func TestDeliveryExperiment(t *testing.T) {
 }
 
 func TestDeliveryExperimentWithConsumer(t *testing.T) {
-	e := runExperiment(t, testharness.BrokenConsumer(broken.None), 500)
+	e := runExperiment(t, testharness.BrokenConsumer(flawed.None), 500)
 	if got := e.Rows[2].EffectMode; got != plan.ByConsumer {
 		t.Errorf("the idempotent row has the effect mode %q", got)
 	}
@@ -102,7 +102,7 @@ func TestDeliveryExperimentFindsBrokenStore(t *testing.T) {
 	testlevel.CI(t, "it delivers thousands of messages")
 	t.Setenv("EFFECTONCE_OUT", "") // it would override the option
 	dir := t.TempDir()
-	e, err := scenarios.DeliveryExperiment(t.Context(), testharness.Broken(broken.DoneForgotten), scenarios.Messages(60), scenarios.Seed(1), scenarios.Out(dir))
+	e, err := scenarios.DeliveryExperiment(t.Context(), testharness.Broken(flawed.DoneForgotten), scenarios.Messages(60), scenarios.Seed(1), scenarios.Out(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,10 +120,10 @@ func TestDeliveryExperimentFindsBrokenStore(t *testing.T) {
 		}
 	}
 	t.Setenv("EFFECTONCE_PLAN", filepath.Join(filepath.Dir(e.Files[0]), "row-3-plan.txt"))
-	if r := testharness.Explore(t, testharness.Broken(broken.DoneForgotten)); r.Verdict != checker.Violated {
+	if r := testharness.Explore(t, testharness.Broken(flawed.DoneForgotten)); r.Verdict != checker.Violated {
 		t.Errorf("the saved plan of the broken store: %s", r.Explain())
 	}
-	if r := testharness.Explore(t, testharness.Broken(broken.None)); r.Verdict != checker.Pass {
+	if r := testharness.Explore(t, testharness.Broken(flawed.None)); r.Verdict != checker.Pass {
 		t.Errorf("the saved plan with a correct store: %s", r.Explain())
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/selfcheck"
@@ -45,7 +45,7 @@ func TestContractThatExcusesLeasesIsFound(t *testing.T) {
 }
 
 func TestBrokenStoreIsToldFirst(t *testing.T) {
-	r, err := run(t, testharness.Broken(broken.ClaimsAlways))
+	r, err := run(t, testharness.Broken(flawed.ClaimsAlways))
 	if err == nil || !strings.Contains(err.Error(), "fails without any saboteur") {
 		t.Errorf("error %v, result %v; want an error that says that the store itself fails", err, r)
 	}

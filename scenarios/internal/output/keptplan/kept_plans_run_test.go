@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -163,11 +163,11 @@ func TestOnlyTestKeepsPlans(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("CI", "")
-	r, err := scenarios.Explore(t.Context(), testharness.Broken(broken.DoneForgotten))
+	r, err := scenarios.Explore(t.Context(), testharness.Broken(flawed.DoneForgotten))
 	if err != nil || r.Verdict != checker.Violated || r.Kept != "" {
 		t.Errorf("%s, kept in %q, %v", r.Verdict, r.Kept, err)
 	}
-	scenarios.SelfCheck(t, testharness.Broken(broken.None))
+	scenarios.SelfCheck(t, testharness.Broken(flawed.None))
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("%v, %v", left, err)
 	}

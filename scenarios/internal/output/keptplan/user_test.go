@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -20,9 +20,9 @@ const underTest = "UNDER_TEST"
 
 func TestOfUser(t *testing.T) {
 	harness, found := map[string]scenarios.Harness{
-		"broken store":   testharness.Broken(broken.DoneForgotten),
-		"right store":    testharness.Broken(broken.None),
-		"right consumer": testharness.BrokenConsumer(broken.None),
+		"broken store":   testharness.Broken(flawed.DoneForgotten),
+		"right store":    testharness.Broken(flawed.None),
+		"right consumer": testharness.BrokenConsumer(flawed.None),
 		"broken handler": scenarios.InProcess(repeating),
 		"right handler":  scenarios.InProcess(onceInMemory(new(sync.Map))),
 	}[os.Getenv(underTest)]

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -19,12 +19,12 @@ const storeWithFlaw = "STORE_WITH_FLAW"
 
 func TestRunHasAttributes(t *testing.T) {
 	if flaw, isChild := os.LookupEnv(storeWithFlaw); isChild {
-		scenarios.Test(t, testharness.Broken(broken.Flaw(flaw)), scenarios.Only(scenarios.Handwritten))
+		scenarios.Test(t, testharness.Broken(flawed.Flaw(flaw)), scenarios.Only(scenarios.Handwritten))
 		return
 	}
-	for flaw, want := range map[broken.Flaw][]string{
-		broken.None:          {"verdict pass\n", "coverage partial\n", "seed 7\n", "plans "},
-		broken.DoneForgotten: {"verdict violated\n", "seed 7\n", "plans ", "invariant DoneStaysDone\n"},
+	for flaw, want := range map[flawed.Flaw][]string{
+		flawed.None:          {"verdict pass\n", "coverage partial\n", "seed 7\n", "plans "},
+		flawed.DoneForgotten: {"verdict violated\n", "seed 7\n", "plans ", "invariant DoneStaysDone\n"},
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunHasAttributes$", "-test.v", "-test.timeout=1m")
 		cmd.Dir = t.TempDir() // the failing plan is kept there
@@ -64,7 +64,7 @@ func TestRunWithErrorHasNoPassingAttribute(t *testing.T) {
 func TestInvariantsAreSubtests(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunHasAttributes$", "-test.v=test2json", "-test.timeout=1m")
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(os.Environ(), storeWithFlaw+"="+string(broken.DoneForgotten), "TMPDIR="+t.TempDir())
+	cmd.Env = append(os.Environ(), storeWithFlaw+"="+string(flawed.DoneForgotten), "TMPDIR="+t.TempDir())
 	out, _ := cmd.CombinedOutput()
 	for _, want := range []string{"--- FAIL: TestRunHasAttributes/DoneStaysDone (", "--- SKIP: TestRunHasAttributes/NoLostEffect ("} {
 		if !strings.Contains(string(out), want) {

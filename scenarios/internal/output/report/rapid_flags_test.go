@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -17,7 +17,7 @@ func TestRapidFlags(t *testing.T) {
 		if os.Getenv("WITH_SEED_OPTION") != "" {
 			options = append(options, scenarios.Seed(9))
 		}
-		scenarios.Test(t, testharness.Broken(broken.None), options...)
+		scenarios.Test(t, testharness.Broken(flawed.None), options...)
 		return
 	}
 	const note = "-rapid.checks does not apply to this test; set EFFECTONCE_PLANS"

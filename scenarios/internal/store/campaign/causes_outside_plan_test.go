@@ -6,23 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 // These consumers are correct, but their harness makes them look broken. The failure says what to look at.
 func TestFailureNamesMistakeOfHarness(t *testing.T) {
-	machineClock := testharness.BrokenConsumer(broken.None)
+	machineClock := testharness.BrokenConsumer(flawed.None)
 	open := machineClock.OpenConsumer
 	machineClock.OpenConsumer = func(ctx context.Context, env scenarios.Env) (scenarios.Consumer, error) {
 		env.Now = time.Now
 		return open(ctx, env)
 	}
-	noEffects := testharness.BrokenConsumer(broken.None)
+	noEffects := testharness.BrokenConsumer(flawed.None)
 	noEffects.Effects = func(context.Context, string) ([]model.Applied, error) { return nil, nil }
 	for want, h := range map[string]scenarios.Harness{"never read Env.Now": machineClock, "Harness.Effects found no effect at all": noEffects} {
 		r := testharness.Explore(t, h, scenarios.Seed(1), scenarios.Plans(500), scenarios.Budget(3*time.Second), scenarios.Only(scenarios.Stepped))
@@ -30,7 +30,7 @@ func TestFailureNamesMistakeOfHarness(t *testing.T) {
 			t.Errorf("%s; want a violation with %q:\n%s", r.Verdict, want, r.Explain())
 		}
 	}
-	r := testharness.Explore(t, testharness.BrokenConsumer(broken.StuckInFlight), scenarios.Seed(1), scenarios.Only(scenarios.Stepped))
+	r := testharness.Explore(t, testharness.BrokenConsumer(flawed.StuckInFlight), scenarios.Seed(1), scenarios.Only(scenarios.Stepped))
 	if text := testharness.Unwrapped(r.Explain()); r.Verdict != checker.Violated || strings.Contains(text, "Env.Now") {
 		t.Errorf("a consumer that reads Env.Now: %s", text)
 	}
@@ -68,7 +68,7 @@ func TestFailureNamesMissingFact(t *testing.T) {
 			t.Errorf("%s; want a violation with %q:\n%s", r.Verdict, want, r.Explain())
 		}
 	}
-	if r := testharness.Explore(t, testharness.Broken(broken.TakeoverTooEarly), scenarios.Seed(1)); strings.Contains(testharness.Unwrapped(r.Explain()), "seems to") || strings.Contains(testharness.Unwrapped(r.Explain()), "each other") {
+	if r := testharness.Explore(t, testharness.Broken(flawed.TakeoverTooEarly), scenarios.Seed(1)); strings.Contains(testharness.Unwrapped(r.Explain()), "seems to") || strings.Contains(testharness.Unwrapped(r.Explain()), "each other") {
 		t.Errorf("a broken store gets a hint about its contract:\n%s", r.Explain())
 	}
 }

@@ -9,15 +9,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
 func TestWaiverEndsAtItsDate(t *testing.T) {
-	h := testharness.Broken(broken.NeverPruned)
+	h := testharness.Broken(flawed.NeverPruned)
 	h.Contract.Waivers = []model.Waiver{{Invariant: model.ForgottenAfterWindow, Reason: "pruned by hand, each spring"}}
 	r := testharness.Explore(t, h, scenarios.Seed(1), scenarios.Plans(300), scenarios.Only(scenarios.Stepped))
 	if r.Verdict == checker.Violated || !strings.Contains(fmt.Sprint(r.Unchecked), "each spring") {
@@ -35,22 +35,22 @@ func TestWaiverEndsAtItsDate(t *testing.T) {
 
 // Each of these correct stores has a contract that allows something unusual.
 func TestUnusualContractIsNoViolation(t *testing.T) {
-	stores := scenarios.PerNamespace(func() *broken.Memory {
-		m := broken.NewMemory(broken.None)
+	stores := scenarios.PerNamespace(func() *flawed.Memory {
+		m := flawed.NewMemory(flawed.None)
 		m.PruneLimit = 1
 		return m
 	})
-	prunesOne := testharness.Broken(broken.None)
+	prunesOne := testharness.Broken(flawed.None)
 	prunesOne.Name, prunesOne.Contract.PruneAtMost = "prunes at most one", 1
 	prunesOne.Open = func(_ context.Context, env scenarios.Env) (model.Store, error) {
 		return struct{ model.Store }{stores.Get(env.Namespace)}, nil // a Reader would show which record was removed
 	}
-	numbers := testharness.Broken(broken.None)
+	numbers := testharness.Broken(flawed.None)
 	numbers.Name, numbers.Contract.AcceptsKey = "numbers only", func(_, id string) error {
 		_, err := strconv.ParseUint(id, 10, 64)
 		return err
 	}
-	unknown := testharness.Broken(broken.None)
+	unknown := testharness.Broken(flawed.None)
 	unknown.Name, unknown.Outcome = "all errors are unknown", func(error) model.Outcome { return model.Unknown }
 	for _, h := range []scenarios.Harness{prunesOne, numbers, unknown} {
 		t.Run(h.Name, func(t *testing.T) {

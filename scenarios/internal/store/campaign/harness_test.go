@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -50,7 +50,7 @@ func TestStoreWithEffectsNeedsEffectsFunction(t *testing.T) {
 
 func TestNamespacesMustBeSeparate(t *testing.T) {
 	testlevel.Long(t, "it searches all races, or does all of the least work")
-	store := broken.NewMemory(broken.None)
+	store := flawed.NewMemory(flawed.None)
 	h := scenarios.Harness{
 		Name:    "one map for all",
 		Open:    func(context.Context, scenarios.Env) (model.Store, error) { return store, nil },

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
-	"github.com/effectonce/effectonce/adapters/broken/siblings/holding"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed/siblings/holding"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -77,7 +77,7 @@ func TestLateOwnerKeepsOtherVerdicts(t *testing.T) {
 	if r := testharness.Explore(t, h, scenarios.Only(scenarios.Chaos), scenarios.Plans(5), scenarios.AllowPartial()); r.Verdict != checker.Pass {
 		t.Errorf("only the chaos tier: %s %s", r.Verdict, r.Limit)
 	}
-	forgets := testharness.Broken(broken.DoneForgotten)
+	forgets := testharness.Broken(flawed.DoneForgotten)
 	open := forgets.Open
 	forgets.Effects = nil
 	forgets.Open = func(ctx context.Context, env scenarios.Env) (model.Store, error) {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -74,7 +74,7 @@ func (deadlineByCause) Value(any) any { return nil }
 func TestRareFaultIsDrawnUntilItHappens(t *testing.T) {
 	testlevel.CI(t, "it runs whole tests of stores")
 	for seed := range uint64(40) {
-		r := testharness.Explore(t, testharness.BrokenConsumer(broken.None), scenarios.Seed(seed), scenarios.Complete(), scenarios.Plans(1),
+		r := testharness.Explore(t, testharness.BrokenConsumer(flawed.None), scenarios.Seed(seed), scenarios.Complete(), scenarios.Plans(1),
 			scenarios.Only(scenarios.Chaos), scenarios.Classes(scenarios.ClassHandler))
 		if slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return s.FaultClass == string(scenarios.ClassHandler) }) {
 			t.Errorf("seed %d: %s", seed, r.Limit)

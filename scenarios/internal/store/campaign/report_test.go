@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -42,7 +42,7 @@ func TestHandwrittenPlansEndWithBudget(t *testing.T) {
 }
 
 func TestEditedHistoryIsRefusedWithOperation(t *testing.T) {
-	r := testharness.Explore(t, testharness.Broken(broken.TakeoverTooLate), scenarios.Seed(1))
+	r := testharness.Explore(t, testharness.Broken(flawed.TakeoverTooLate), scenarios.Seed(1))
 	edited := strings.Replace(r.History, "op 2 ", "op 3 ", 1)
 	if edited == r.History {
 		t.Fatal("the history has no second operation")
@@ -59,7 +59,7 @@ func TestEditedHistoryIsRefusedWithOperation(t *testing.T) {
 func TestOutFolderHasPlanHistoryAndReport(t *testing.T) {
 	t.Setenv("EFFECTONCE_OUT", "") // it would override the option
 	dir := t.TempDir()
-	r := testharness.Explore(t, testharness.Broken(broken.DoneForgotten), scenarios.Out(dir), scenarios.Only(scenarios.Stepped), scenarios.Seed(3))
+	r := testharness.Explore(t, testharness.Broken(flawed.DoneForgotten), scenarios.Out(dir), scenarios.Only(scenarios.Stepped), scenarios.Seed(3))
 	for _, name := range []string{"plan.txt", "history.txt", "report.json", "report.html", "trace.json"} {
 		text, err := os.ReadFile(filepath.Join(filepath.Dir(r.Files[0]), name))
 		if err != nil || len(text) == 0 {
@@ -81,7 +81,7 @@ func TestOutFolderHasPlanHistoryAndReport(t *testing.T) {
 // The process may die while a failing plan shrinks, which takes a while. The violation has to be on disk by then.
 func TestViolationIsWrittenBeforePlanShrinks(t *testing.T) {
 	t.Setenv("EFFECTONCE_OUT", "") // it would override the option
-	dir, h, written := t.TempDir(), testharness.Broken(broken.DoneForgotten), atomic.Bool{}
+	dir, h, written := t.TempDir(), testharness.Broken(flawed.DoneForgotten), atomic.Bool{}
 	drop := h.Drop
 	h.Drop = func(ctx context.Context, namespace string) error { // the shrinker uses many namespaces
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {

@@ -11,24 +11,24 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
 // redisConsumer locks a message with a TTL, and commits its effect together with DONE.
 type redisConsumer struct {
 	onserver.RedisRows
-	flaw broken.Flaw
+	flaw flawed.Flaw
 }
 
 const (
-	checksThenCommits broken.Flaw = "checks-then-commits" // the lock can end between the check and the commit
-	failsOpen         broken.Flaw = "fails-open"          // a worker that cannot reach the lock commits without it
+	checksThenCommits flawed.Flaw = "checks-then-commits" // the lock can end between the check and the commit
+	failsOpen         flawed.Flaw = "fails-open"          // a worker that cannot reach the lock commits without it
 	consumerLease                 = 300 * time.Millisecond
 
 	commitScript = `if ARGV[2] == '1' and redis.call('EXISTS', KEYS[1]) == 1 then return 0 end
@@ -58,7 +58,7 @@ func (c redisConsumer) Deliver(ctx context.Context, m model.Message) (model.Resu
 
 func redisConsumers(t *testing.T) storesOn {
 	stores, admin := onDatabase(t, redistest.Database(t), redisRows)
-	return func(flaw broken.Flaw) scenarios.Harness {
+	return func(flaw flawed.Flaw) scenarios.Harness {
 		h := stores(flaw)
 		open := h.Open
 		h.Open, h.Contract = nil, model.Contract{Clock: model.ServerClock, Redelivery: 2 * consumerLease}
@@ -80,7 +80,7 @@ func TestSearchEndsLeasesAndBreaksRequests(t *testing.T) {
 	testlevel.Alone(t, "its leases end in real time")
 	consumer := redisConsumers(t)
 	for seed := range *seeds {
-		for flaw, step := range map[broken.Flaw]string{checksThenCommits: "clock by=", failsOpen: "step fault="} {
+		for flaw, step := range map[flawed.Flaw]string{checksThenCommits: "clock by=", failsOpen: "step fault="} {
 			totals, err := newCampaign(t, consumer(flaw), config.Config{Seed: seed, Budget: untilFound}).SearchAlone(t.Context())
 			f := totals.Failure()
 			if err != nil || f == nil || f.Judgement.Reason == nil {
@@ -90,7 +90,7 @@ func TestSearchEndsLeasesAndBreaksRequests(t *testing.T) {
 				t.Errorf("%s: %s, want a second effect and %q in the plan\n%s", flaw, id, step, f.Plan.Print())
 			}
 		}
-		r := searchAlone(t, consumer(broken.None), config.Config{Seed: seed, Budget: 4 * briefly})
+		r := searchAlone(t, consumer(flawed.None), config.Config{Seed: seed, Budget: 4 * briefly})
 		wantSearched(t, &r)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/page"
 	"github.com/effectonce/effectonce/checker/stores"
@@ -19,6 +18,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/campaign"
@@ -71,7 +71,7 @@ func hasGap(r *checker.Report, text string) bool {
 func TestSearchFindsEachRace(t *testing.T) {
 	testlevel.Long(t, "it searches all races, or does all of the least work")
 	onEachServer(t, func(t *testing.T, store storesOn) {
-		for flaw, want := range map[broken.Flaw]model.InvariantID{
+		for flaw, want := range map[flawed.Flaw]model.InvariantID{
 			onserver.RacyClaim:    model.ExclusiveClaim,
 			onserver.RacyTakeover: model.ExclusiveClaim,
 			onserver.RacyComplete: model.StaleClaimRefused,
@@ -95,7 +95,7 @@ func TestSearchFindsEachRace(t *testing.T) {
 		}
 		t.Run("right neighbour", func(t *testing.T) {
 			for seed := range *seeds {
-				r := searchAlone(t, store(broken.None), config.Config{Seed: seed, Budget: briefly})
+				r := searchAlone(t, store(flawed.None), config.Config{Seed: seed, Budget: briefly})
 				wantSearched(t, &r)
 			}
 		})
@@ -136,7 +136,7 @@ func TestScheduleReplaysAlike(t *testing.T) {
 func TestSearchGuessesLockWaitsWithoutBlocked(t *testing.T) {
 	testlevel.CI(t, "it searches schedules on a real server")
 	store := onPostgres(t)
-	for flaw, want := range map[broken.Flaw]checker.Verdict{broken.None: checker.Pass, onserver.RacyTakeover: checker.Violated} {
+	for flaw, want := range map[flawed.Flaw]checker.Verdict{flawed.None: checker.Pass, onserver.RacyTakeover: checker.Violated} {
 		h := wrapped(store(flaw), onlyRequired)
 		h.Blocked = nil
 		if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != want || want == checker.Pass && !hasGap(&r, "Blocked is not set") {
@@ -160,7 +160,7 @@ func (s lockedInProcess) Begin(ctx context.Context, consumer, id string, now tim
 func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
 	testlevel.CI(t, "it searches schedules on a real server")
 	var mu sync.Mutex
-	h := wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
+	h := wrapped(onRedis(t)(flawed.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
 	twoClaims := config.Config{Budget: briefly, Shard: config.Shard{Number: 1, Of: 100}, Only: []plan.Tier{plan.Stepped}} // the first pair alone
 	if r := searchAlone(t, h, twoClaims); r.Verdict == checker.Violated || r.Search.Completed != nil || !hasGap(&r, "all schedules with") {
 		t.Errorf("%v, gaps %q\n%s", r.Search, r.Gaps, r.Explain())
@@ -169,7 +169,7 @@ func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
 
 func TestShardsSplitSearch(t *testing.T) {
 	testlevel.CI(t, "it searches schedules on a real server")
-	h := wrapped(onRedis(t)(broken.None), onlyRequired)
+	h := wrapped(onRedis(t)(flawed.None), onlyRequired)
 	schedules := func(shard config.Shard) int {
 		return searchAlone(t, h, config.Config{Budget: time.Nanosecond, Shard: shard, Only: []plan.Tier{plan.Stepped}}).Search.Completed.Schedules
 	}
@@ -182,7 +182,7 @@ func TestShardsSplitSearch(t *testing.T) {
 func TestLeaseLeftAfterLockWaitIsMeasured(t *testing.T) {
 	testlevel.CI(t, "it searches schedules on a real server")
 	store := onPostgres(t)
-	for flaw, want := range map[broken.Flaw]string{onserver.TimeBeforeLock: ": 0s of 150ms left", onserver.TimeAfterLock: ": 150ms of 150ms left"} {
+	for flaw, want := range map[flawed.Flaw]string{onserver.TimeBeforeLock: ": 0s of 150ms left", onserver.TimeAfterLock: ": 150ms of 150ms left"} {
 		h := wrapped(store(flaw), onlyRequired)
 		h.Contract.Clock = model.ServerClock
 		if r := searchAlone(t, h, config.Config{Budget: briefly}); r.Verdict != checker.Pass || !strings.Contains(fmt.Sprint(r.Observed), want) {
@@ -196,10 +196,10 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 	const held = plan.Header + `; worker w1 zone=0; worker w2 zone=0; key k1 "orders" "m1"; w1 begin k1 lease=30s; clock by=30s; ` +
 		`w1 complete-claim k1 held=3; w2 begin k1 lease=30s; end 4`
 	store := onPostgres(t)
-	replay := func(flaw broken.Flaw) checker.Report {
+	replay := func(flaw flawed.Flaw) checker.Report {
 		return testharness.Explore(t, store(flaw), func(c *config.Config) { c.Plan = held })
 	}
-	if r := replay(broken.None); r.Verdict != checker.Pass {
+	if r := replay(flawed.None); r.Verdict != checker.Pass {
 		t.Errorf("the right store:\n%s", r.Explain())
 	}
 	r := replay(onserver.RacyTakeover)
@@ -234,7 +234,7 @@ func (s unevenPrune) Prune(ctx context.Context, before time.Time) (int, error) {
 
 func TestUnevenPruneLeavesOtherPairsSearched(t *testing.T) {
 	var calls atomic.Int64
-	r := searchAlone(t, wrapped(onRedis(t)(broken.None), func(s model.Store) model.Store { return unevenPrune{s, &calls} }), config.Config{Budget: briefly})
+	r := searchAlone(t, wrapped(onRedis(t)(flawed.None), func(s model.Store) model.Store { return unevenPrune{s, &calls} }), config.Config{Budget: briefly})
 	if wantSearched(t, &r); !hasGap(&r, "all schedules with a Prune") && r.Search.Unsteady == "" {
 		t.Errorf("want the Prune named: %s; gaps %q", r.Search, r.Gaps)
 	}

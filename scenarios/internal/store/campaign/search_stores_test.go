@@ -8,18 +8,18 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/broken/onserver"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/mariadbtest"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
 	"github.com/effectonce/effectonce/scenarios/redistest"
 )
 
 // storesOn returns the harness of an [onserver.ReadThenWrite] for each flaw.
-type storesOn func(broken.Flaw) scenarios.Harness
+type storesOn func(flawed.Flaw) scenarios.Harness
 
 func onEachServer(t *testing.T, test func(*testing.T, storesOn)) {
 	t.Run("postgres", func(t *testing.T) { test(t, onPostgres(t)) })
@@ -44,7 +44,7 @@ func onSQL(t testing.TB, db scenarios.Database[*sql.DB], mariaDB bool) storesOn 
 	stores, admin := onDatabase(t, db, func(pool *sql.DB, namespace string) onserver.Rows {
 		return onserver.SQLRows{DB: pool, Table: namespace, MariaDB: mariaDB}
 	})
-	return func(flaw broken.Flaw) scenarios.Harness {
+	return func(flaw flawed.Flaw) scenarios.Harness {
 		h := stores(flaw)
 		h.Prepare = func(ctx context.Context, namespace string) error {
 			_, err := admin.ExecContext(ctx, "create table "+namespace+onserver.SQLRowsColumns)
@@ -70,7 +70,7 @@ func onDatabase[DB any](t testing.TB, db scenarios.Database[DB], rows func(DB, s
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(flaw broken.Flaw) scenarios.Harness {
+	return func(flaw flawed.Flaw) scenarios.Harness {
 		h := scenarios.Harness{Name: "read then write " + string(flaw), Upstream: db.Upstreams[0]}
 		h.Open = func(_ context.Context, env scenarios.Env) (model.Store, error) {
 			client, err := db.Connect(env.Alive, name, []string{env.Addr})

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 )
 
@@ -50,13 +50,13 @@ func TestLostCompletionRepeatsExternalEffect(t *testing.T) {
 
 // twoDatabases is the harness of a consumer in memory whose record and effect are in two databases. doubts counts the
 // deliveries that found a record "sending".
-func twoDatabases(flaw broken.Flaw) (h scenarios.Harness, doubts *int) {
-	books, doubts := scenarios.PerNamespace(func() *broken.TwoDatabases { return broken.NewTwoDatabases(flaw) }), new(int)
+func twoDatabases(flaw flawed.Flaw) (h scenarios.Harness, doubts *int) {
+	books, doubts := scenarios.PerNamespace(func() *flawed.TwoDatabases { return flawed.NewTwoDatabases(flaw) }), new(int)
 	var mu sync.Mutex // the kit drops several namespaces at once
 	return scenarios.Harness{
 		Name: "two databases " + string(flaw),
 		OpenConsumer: func(_ context.Context, env scenarios.Env) (scenarios.Consumer, error) {
-			return broken.NewTwoDatabaseConsumer(books.Get(env.Namespace), env.Alive), nil
+			return flawed.NewTwoDatabaseConsumer(books.Get(env.Namespace), env.Alive), nil
 		},
 		Effects: func(_ context.Context, namespace string) ([]model.Applied, error) {
 			return books.Get(namespace).Effects(), nil
@@ -93,18 +93,18 @@ func crashAt(step int) string {
 // doubt. But the doubt is visible and can be counted. A waiver then accepts the duplicates, and the report shows them.
 func TestSendingRecordShowsDoubt(t *testing.T) {
 	const before, sending, sent, done = 1, 1, 2, 1 // effects, by the last step before the crash
-	h, doubts := twoDatabases(broken.SendsInDoubt)
+	h, doubts := twoDatabases(flawed.SendsInDoubt)
 	runPlan(t, h, crashAtEachStep(4)).wantViolated(t, model.AtMostOneEffect, before, sending, sent, done, 1)
 	const runs = 6 // a violated plan runs five more times, and once with the violated message alone
 	if *doubts != 2*runs+1 {
 		t.Errorf("%d doubts in %d runs, want two in each run: one message was sent, the other was not", *doubts, runs)
 	}
-	h, doubts = twoDatabases(broken.EffectFirst) // it records nothing before the call
+	h, doubts = twoDatabases(flawed.EffectFirst) // it records nothing before the call
 	runPlan(t, h, crashAtEachStep(3)).wantViolated(t, model.AtMostOneEffect, 1, 2, 1, 1)
 	if *doubts != 0 {
 		t.Errorf("%d doubts, want none without a record", *doubts)
 	}
-	h, _ = twoDatabases(broken.SendsInDoubt)
+	h, _ = twoDatabases(flawed.SendsInDoubt)
 	h.Contract.Waivers = []model.Waiver{
 		{Invariant: model.AtMostOneEffect, Reason: "a text message in doubt is sent again"},
 		{Invariant: model.BalanceKept, Reason: "a text message in doubt is sent again"},

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/backend"
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/memory"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 )
@@ -25,11 +25,11 @@ func TestDedupInWorkerMemoryIsLostAtCrash(t *testing.T) {
 	crash := steppedPlan(1, "w1 deliver k1 amount=1", "w1 crash", "w1 deliver k1 amount=1")
 	live := steppedPlan(1, "w1 deliver k1 amount=1", "w1 deliver k1 amount=1")
 	other := steppedPlan(1, "w1 deliver k1 amount=1", "w2 deliver k1 amount=1")
-	runPlan(t, testharness.BrokenConsumer(broken.HandleOnly), crash).wantViolated(t, model.AtMostOneEffect, 2)
-	runPlan(t, testharness.BrokenConsumer(broken.HandleOnly), other).wantViolated(t, model.AtMostOneEffect, 2)
-	runPlan(t, testharness.BrokenConsumer(broken.HandleOnly), live).want(t, checker.Pass, 1)
-	runPlan(t, testharness.BrokenConsumer(broken.None), crash).want(t, checker.Pass, 1)
-	wantFound(t, broken.HandleOnly, model.AtMostOneEffect)
+	runPlan(t, testharness.BrokenConsumer(flawed.HandleOnly), crash).wantViolated(t, model.AtMostOneEffect, 2)
+	runPlan(t, testharness.BrokenConsumer(flawed.HandleOnly), other).wantViolated(t, model.AtMostOneEffect, 2)
+	runPlan(t, testharness.BrokenConsumer(flawed.HandleOnly), live).want(t, checker.Pass, 1)
+	runPlan(t, testharness.BrokenConsumer(flawed.None), crash).want(t, checker.Pass, 1)
+	wantFound(t, flawed.HandleOnly, model.AtMostOneEffect)
 }
 
 // restarting is the harness of a store that can be killed. If it does not keep its records, it is empty after the restart.

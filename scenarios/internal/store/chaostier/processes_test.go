@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters/broken"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
+	"github.com/effectonce/effectonce/scenarios/internal/fixture/flawed"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testservers"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
@@ -25,7 +25,7 @@ func TestCorrectStoresPassWithWorkerProcesses(t *testing.T) {
 	testlevel.Alone(t, "its leases end in real time")
 	for name, open := range map[string]func(testing.TB) scenarios.Harness{
 		"redis": servers.Redis, "postgres": servers.Postgres,
-		"consumer":               func(t testing.TB) scenarios.Harness { return postgresConsumer(t, broken.None) }, // it takes batches, and reads Env.Now
+		"consumer":               func(t testing.TB) scenarios.Harness { return postgresConsumer(t, flawed.None) }, // it takes batches, and reads Env.Now
 		"redis by its own clock": func(t testing.TB) scenarios.Harness { return testservers.RedisTTL(t, servers.NeedRedis(t)) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,9 +46,9 @@ func TestWorkerProcessesFindRace(t *testing.T) {
 	testlevel.Long(t, "it runs many chaos plans, and waits for timeouts or restarts")
 	s := servers.NeedRedis(t)
 	h := scenarios.Harness{
-		Name: "home-made redis", Contract: broken.RedisContract(), Upstream: s.Addr,
+		Name: "home-made redis", Contract: flawed.RedisContract(), Upstream: s.Addr,
 		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
-			return broken.OpenRedis(s.DSN(), broken.GetThenSet, env.Namespace, env.Addr)
+			return flawed.OpenRedis(s.DSN(), flawed.GetThenSet, env.Namespace, env.Addr)
 		},
 		Drop:    func(ctx context.Context, namespace string) error { return redis.Drop(ctx, s.DSN(), namespace) },
 		Control: redis.Control, Process: testservers.Process(t, s),

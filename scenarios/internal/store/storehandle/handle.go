@@ -1,0 +1,295 @@
+package storehandle
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storeprobe"
+)
+
+// NamespaceState is what the workers of one namespace share.
+type NamespaceState struct {
+	Ledger    storefuncs.Ledger
+	claims    sync.Map // of heldClaim, by token; a claim has any type, but a model.Record only carries a token
+	lastToken atomic.Int64
+	calls     sync.Map // of *atomic.Int64, by key; counts the calls for distinctTime
+}
+
+// distinctTime adds a microsecond for each earlier call on a message. A plan's clock stands still between calls and a real one does
+// not, so a store may use the time as its token. The sum stays well within the precision that is judged.
+func (s *NamespaceState) distinctTime(key model.Key, now time.Time) time.Time {
+	calls, known := s.calls.Load(key)
+	if !known {
+		calls, _ = s.calls.LoadOrStore(key, new(atomic.Int64))
+	}
+	earlier := time.Duration(calls.(*atomic.Int64).Add(1) - 1)
+	return now.Add(min(earlier*time.Microsecond, storefuncs.UsualPrecision/4))
+}
+
+type heldClaim struct {
+	key   model.Key
+	claim any
+}
+
+// keep returns the token under which a claim is found again.
+func (s *NamespaceState) keep(c heldClaim) string {
+	token := "c" + strconv.FormatInt(s.lastToken.Add(1), 10)
+	s.claims.Store(token, c)
+	return token
+}
+
+// handle is one worker's store behind the interfaces of the model. PluggedFunctions tells the kit which of them to call.
+type handle struct {
+	functions *storefuncs.Functions
+	observed  *storeprobe.Observed
+	state     *NamespaceState
+	prefix    string // of each consumer
+	shared    bool   // with the other workers, so that Close leaves it open
+}
+
+// PluggedFunctions returns the operations that the store has, its fixed lease, what a pass does not check, and what
+// keeps growing.
+func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string) {
+	available := map[model.Kind]bool{
+		model.Complete:      h.functions.CompleteByKey != nil,
+		model.CompleteClaim: h.functions.Complete != nil,
+		model.CommitEffect:  h.observed.Commits,
+		model.Release:       h.functions.Release != nil,
+		model.Extend:        h.functions.Extend != nil,
+		model.Prune:         h.functions.Prune != nil,
+	}
+	for kind, isAvailable := range available {
+		if isAvailable {
+			has = append(has, kind)
+		}
+	}
+	return has, h.functions.Lease, h.observed.Gaps, h.observed.Grows
+}
+
+// StatedContract is the field Contract of the store, as the test has written it.
+func (h *handle) StatedContract() model.Contract { return h.functions.Contract }
+
+// Ages reports whether plans make the data older instead of waiting, and whether that also ends the leases.
+func (h *handle) Ages() (data, leases bool) { return h.observed.Ages, h.observed.AgesLeases }
+
+// WhyNotAged says what the check of ageing has seen, if it has failed.
+func (h *handle) WhyNotAged() string { return h.observed.WhyNotAged }
+
+// BindsClaims reports whether only the store that made a claim can use it.
+func (h *handle) BindsClaims() bool { return h.observed.BindsClaims }
+
+// KeptFor is an age far beyond the TTL at which a DONE record was still refused. It is zero if the probe has seen none.
+func (h *handle) KeptFor() time.Duration { return h.observed.KeptFor }
+
+// JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
+func (h *handle) JobIsIdle() bool { return h.observed.JobIsIdle }
+
+// IgnoresConsumer reports whether the store gets only the id of a message.
+func (h *handle) IgnoresConsumer() bool { return h.observed.IgnoresConsumer }
+
+// JobKeepsRecords reports whether an expired record has outlasted Prune.
+func (h *handle) JobKeepsRecords() bool { return h.observed.JobKeepsRecords }
+
+// StoredKeys is [model.Contract.AcceptsKey] for a store that fails open. It is nil if that changes nothing.
+func (h *handle) StoredKeys() (accepts func(consumer, id string) error, gap string) {
+	return h.observed.StoresKey, h.observed.UnstorableKeys
+}
+
+// IsOnAnyServer reports whether the store comes from adapters.OnServer.
+func (h *handle) IsOnAnyServer() bool { return h.functions.IsOnAnyServer }
+
+// SkippedPrune says why the kit does not call the store's Prune. It is empty if it does, or there is none.
+func (h *handle) SkippedPrune() string {
+	if !h.functions.SkipsPrune {
+		return ""
+	}
+	return storefuncs.SkippedPrune
+}
+
+// Infallible says why plans cannot let the effect fail. It is empty if they can.
+func (h *handle) Infallible() string { return h.observed.Infallible }
+
+// Designs reports whether the store keeps results, and fingerprints.
+func (h *handle) Designs() (results, fingerprints bool) {
+	return h.observed.KeepsResults, h.functions.ErrMismatch != nil
+}
+
+// ReplaysIfHeld reports whether an empty result means that the message is held.
+func (h *handle) ReplaysIfHeld() bool { return h.observed.ReplaysIfHeld }
+
+// EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
+func (h *handle) EffectByKey() (commits, isIgnored bool) {
+	return h.observed.ByKeyEffect == storeprobe.EffectInTransaction, h.observed.ByKeyEffect == storeprobe.EffectOutsideTransaction
+}
+
+// CommitByKey is Complete with an effect, which cannot fail.
+func (h *handle) CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error {
+	c := h.newCall(ctx, consumer, id, now)
+	applied := model.Applied{Consumer: consumer, MessageID: id, Effect: e}
+	c.Effect = &storefuncs.OfferedEffect{Ledger: &h.state.Ledger, Effect: applied}
+	return h.functions.CompleteByKey(ctx, c)
+}
+
+type extraArgumentsKey struct{}
+
+// Carrying returns the context for a call with these arguments.
+func (h *handle) Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context {
+	return context.WithValue(ctx, extraArgumentsKey{}, storefuncs.ExtraArguments{OtherPayload: otherPayload, Result: result})
+}
+
+// Handle claims a message. Then it completes it with the result, releases it, or leaves it claimed. It returns the answer of the
+// claim. It keeps no claim in the namespace's state, because a flood calls it a million times.
+func (h *handle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error) {
+	c := storefuncs.Call{Consumer: h.prefix + key.Consumer, ID: h.observed.Padding + key.ID, Now: now, Lease: lease, Effect: storefuncs.NoEffect{}}
+	c.Result = result
+	claim, r, granted, err := h.claim(ctx, c)
+	switch {
+	case !granted:
+		return r, false, err
+	case then == model.Release:
+		return r, true, h.functions.Release(ctx, c, claim, 0)
+	case then == model.Complete:
+		return r, true, h.functions.Finish(ctx, c, claim)
+	}
+	return r, true, nil
+}
+
+// timeMayBeToken reports whether the store returns claims, goes by Call.Now, and is judged with enough slack for distinctTime.
+func (h *handle) timeMayBeToken() bool {
+	return h.functions.Kind == storefuncs.KindByClaim && h.observed.Facts.Clock == model.CallerClock && h.observed.Facts.ClockError >= storefuncs.UsualPrecision
+}
+
+func (h *handle) newCall(ctx context.Context, consumer, id string, now time.Time) storefuncs.Call {
+	if h.observed.PassesRealTime {
+		now = time.Now()
+	} else if h.timeMayBeToken() {
+		now = h.state.distinctTime(model.Key{Consumer: consumer, ID: id}, now)
+	}
+	c := storefuncs.Call{Consumer: h.prefix + consumer, ID: h.observed.Padding + id, Now: now, Lease: h.functions.Lease, Effect: storefuncs.NoEffect{}}
+	c.ExtraArguments, _ = ctx.Value(extraArgumentsKey{}).(storefuncs.ExtraArguments)
+	return c
+}
+
+func (h *handle) withEffect(ctx context.Context, c storefuncs.Call, consumer string, e model.Effect) storefuncs.Call {
+	applied := model.Applied{Consumer: consumer, MessageID: c.ID[len(h.observed.Padding):], Effect: e}
+	effect := &storefuncs.OfferedEffect{Ledger: &h.state.Ledger, Effect: applied}
+	if h.observed.Infallible == "" {
+		effect.Failure = func() error { return e.Err(ctx) }
+	}
+	c.Effect = effect
+	return c
+}
+
+// withHeldClaim calls do with the claim that the store's Begin returned for this message. If there is none, it returns
+// [model.ErrFenced] and leaves the store alone.
+func (h *handle) withHeldClaim(consumer, id string, r model.Record, do func(claim any) error) error {
+	if h.functions.Kind != storefuncs.KindByClaim {
+		return do(nil)
+	}
+	found, _ := h.state.claims.Load(r.Token)
+	held, ok := found.(heldClaim)
+	if ok && held.key == (model.Key{Consumer: consumer, ID: id}) {
+		return do(held.claim)
+	}
+	return fmt.Errorf("adapters: Begin has not granted this claim: %w", model.ErrFenced)
+}
+
+func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
+	c := h.newCall(ctx, consumer, id, now)
+	if c.Lease == 0 {
+		c.Lease = lease
+	}
+	claim, r, granted, err := h.claim(ctx, c)
+	if granted && h.functions.Kind == storefuncs.KindByClaim {
+		key := model.Key{Consumer: consumer, ID: id}
+		r.Token = h.state.keep(heldClaim{key: key, claim: claim})
+	}
+	return r, granted, err
+}
+
+func (h *handle) claim(ctx context.Context, c storefuncs.Call) (any, model.Record, bool, error) {
+	if h.observed.KeepsResults {
+		c.Replayed = new(storefuncs.Replayed)
+	}
+	claim, granted, state, err := h.functions.CallBegin(ctx, c)
+	r := model.Record{State: state}
+	if h.observed.KeepsResults && !granted && err == nil {
+		r = h.refusal(state, c.Replayed)
+	}
+	return claim, r, granted, err
+}
+
+// refusal returns the record for a refused Begin of a store that keeps results. If the store does not say why it refused,
+// a call of Call.Replay means DONE. A JSON result is compacted, because its spaces may differ.
+func (h *handle) refusal(state model.State, found *storefuncs.Replayed) model.Record {
+	meansHeld := h.observed.ReplaysIfHeld && len(found.Result) == 0
+	switch {
+	case state == model.Absent && found.IsSet && !meansHeld:
+		state = model.Done
+	case state == model.Absent, state == model.Processing:
+		return model.Record{State: model.Processing}
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, found.Result) != nil {
+		return model.Record{State: state, Result: found.Result}
+	}
+	return model.Record{State: state, Result: compact.Bytes()}
+}
+
+func (h *handle) ApplyOnce(ctx context.Context, consumer, id string, now time.Time, e model.Effect) (bool, error) {
+	c := h.newCall(ctx, consumer, id, now)
+	c = h.withEffect(ctx, c, consumer, e)
+	_, applied, _, err := h.functions.CallBegin(ctx, c)
+	return applied, err
+}
+
+func (h *handle) Complete(ctx context.Context, consumer, id string, now time.Time) error {
+	return h.functions.CompleteByKey(ctx, h.newCall(ctx, consumer, id, now))
+}
+
+func (h *handle) CompleteClaim(ctx context.Context, consumer, id string, r model.Record, now time.Time) error {
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		return h.functions.Complete(ctx, h.newCall(ctx, consumer, id, now), claim)
+	})
+}
+
+func (h *handle) CommitEffect(ctx context.Context, consumer, id string, r model.Record, now time.Time, e model.Effect) error {
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		c := h.newCall(ctx, consumer, id, now)
+		c = h.withEffect(ctx, c, consumer, e)
+		return h.functions.Complete(ctx, c, claim)
+	})
+}
+
+func (h *handle) Release(ctx context.Context, consumer, id string, r model.Record, now, visibleAt time.Time, _ string) error {
+	return h.withHeldClaim(consumer, id, r, func(claim any) error {
+		delay := max(visibleAt.Sub(now), 0)
+		return h.functions.Release(ctx, h.newCall(ctx, consumer, id, now), claim, delay)
+	})
+}
+
+func (h *handle) Extend(ctx context.Context, consumer, id string, r model.Record, now time.Time, lease time.Duration) (model.Record, error) {
+	c := h.newCall(ctx, consumer, id, now)
+	if c.Lease == 0 {
+		c.Lease = lease
+	}
+	return model.Record{}, h.withHeldClaim(consumer, id, r, func(claim any) error { return h.functions.Extend(ctx, c, claim) })
+}
+
+func (h *handle) Prune(ctx context.Context, before time.Time) (int, error) {
+	return h.functions.Prune(ctx, before)
+}
+
+func (h *handle) Close() {
+	if !h.shared {
+		h.functions.CloseStore()
+	}
+}
