@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/effectonce/effectonce/checker/internal/tell"
 	"github.com/effectonce/effectonce/checker/internal/wording"
@@ -48,13 +49,14 @@ func (r *Reason) drawCalls(printed string) (picture, facts string) {
 	}
 	v := &tell.StoreViolation{
 		Invariant:      r.Invariant,
-		Operations:     r.Operations,
+		Operations:     slices.Concat(r.Operations, r.Named),
 		WrongOperation: r.WrongOperation,
 		ShownBy:        r.ShownBy,
 		Wrong:          r.Wrong,
 		Sentence:       r.Sentence,
 		Source:         r.Source,
 		Fields:         r.Fields,
+		Drawn:          r.Drawn,
 	}
 	for _, s := range r.Statements {
 		v.Statements = append(v.Statements, tell.StoreStatement(s))

@@ -129,10 +129,10 @@ func exceptions(r *Report) string {
 		name    string
 	}{
 		{neededRisk(r), "an accepted risk"},
-		{hasWaiver(r), "a waiver"},
+		{len(r.Waivers) > 0, "a waiver"},
 		{mayHaveLostData(r), "LosesOnCrash"},
 		{hasFact(r, "window-from-claim"), "WindowFromClaim"},
-		{hasFact(r, "cap") || sawCap(r), "the pressure of a full cache"},
+		{hasFact(r, "cap") || r.HasUnstatedCap, "the pressure of a full cache"},
 	} {
 		if exception.applies {
 			names = append(names, exception.name)

@@ -165,10 +165,7 @@ func (p *printer) steps(r *Reason, history string) {
 }
 
 func (p *printer) remedy(r *Reason, f Finding) {
-	condition := strings.Trim(strings.TrimPrefix(f.Needs, "This is right if"), ".")
-	if !strings.Contains(r.Sentence, condition) { // the hint about a missing fact has the same words
-		p.paragraph(indent, f.Needs)
-	}
+	p.paragraph(indent, f.Needs)
 	if r.SourceIsGeneral {
 		p.paragraph(indent, "One line has decided the outcome, but the bug may lie elsewhere.")
 		p.quote("Start at ", r.Source, r.SourceCode)

@@ -14,6 +14,8 @@ type Finding struct {
 	// Needs says in which situation the failure happens. Fix is the remedy, if one is known.
 	Needs string `json:"needs,omitempty"`
 	Fix   string `json:"fix,omitempty"`
+	// NeedsRecipe says that Fix introduces a claim; see [Report.Recipe].
+	NeedsRecipe bool `json:"needs_recipe,omitempty"`
 	// Lines are Go code that states the known limit behind the failure. Without lines, nothing explains the failure.
 	Lines []string `json:"lines,omitempty"`
 	// Steps and Plan are the failure's text and its plan. The first finding has neither, because it is the report's own failure.

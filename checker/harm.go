@@ -9,25 +9,19 @@ import (
 
 // ExcusesHarm reports whether a plan may have gone wrong although the run passed, for example under an accepted risk or a waiver.
 func (r *Report) ExcusesHarm() bool {
-	if len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted) > 0 || hasWaiver(r) {
+	if len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted)+len(r.Waivers) > 0 {
 		return true
 	}
 	if slices.Contains(r.Facts, RepeatsAccepted) && r.Counts.Unavoidable > 0 {
 		return true
 	}
 	brokeUncheckedInvariant := slices.ContainsFunc(r.Unchecked, func(u UncheckedInvariant) bool { return u.Broken > 0 })
-	return brokeUncheckedInvariant || mayHaveLostData(r) || sawCap(r)
+	return brokeUncheckedInvariant || mayHaveLostData(r) || r.HasUnstatedCap
 }
 
 // neededRisk reports whether a message has passed only because the test accepts a risk.
 func neededRisk(r *Report) bool {
 	return slices.ContainsFunc(r.Accepted, func(risk AcceptedRisk) bool { return risk.Steps != "" })
-}
-
-// hasWaiver also reads Unchecked, because old reports list their waivers only there.
-func hasWaiver(r *Report) bool {
-	isWaived := func(u UncheckedInvariant) bool { return strings.HasPrefix(u.Why, "waived: ") }
-	return len(r.Waivers) > 0 || slices.ContainsFunc(r.Unchecked, isWaived)
 }
 
 // mayHaveLostData reports whether the contract lets a crash undo calls, and the test could cause one.
@@ -40,15 +34,6 @@ func mayHaveLostData(r *Report) bool {
 	}
 	endsServer := []string{"server-crash", "server-restart", "failover"}
 	return slices.ContainsFunc(endsServer, func(class string) bool { return slices.Contains(r.Scope.FaultClasses, class) })
-}
-
-// sawCap reports whether the store has a cap which the test does not state.
-func sawCap(r *Report) bool {
-	if slices.ContainsFunc(r.Notes, func(n Note) bool { return n.About == "Cap" }) {
-		return true
-	}
-	// A stored report has only the sentence.
-	return slices.ContainsFunc(r.Observed, func(text string) bool { return strings.HasPrefix(text, "cap: the store forgot") })
 }
 
 // hasFact reports whether the store's contract sets the fact, to any value.

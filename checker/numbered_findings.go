@@ -87,7 +87,7 @@ func (f Finding) reason() Reason {
 }
 
 func (f Finding) hasGeneralFix() bool {
-	return f.Fix == "" && strings.HasPrefix(f.reason().Advice, "In general")
+	return f.Fix == "" && f.reason().AdviceIsGeneral
 }
 
 func (f Finding) hasFixOf(other Finding) bool {

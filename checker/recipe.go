@@ -1,17 +1,11 @@
 package checker
 
-import (
-	"slices"
-	"strings"
-)
-
-// safeClaim is how a fix refers to the recipe.
-const safeClaim = "safe claim"
+import "slices"
 
 // Recipe says what a claim needs. A fix that named only one rule would lead to the failure of the next one. The heading is empty if
 // no fix of the report introduces a claim.
 func (r *Report) Recipe() (heading string, rules []string) {
-	needsRecipe := func(f NumberedFinding) bool { return strings.Contains(f.Fix+f.reason().Advice, safeClaim) }
+	needsRecipe := func(f NumberedFinding) bool { return f.NeedsRecipe || f.reason().NeedsRecipe }
 	if !slices.ContainsFunc(r.NumberedFindings(), needsRecipe) {
 		return "", nil
 	}

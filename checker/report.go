@@ -66,6 +66,8 @@ type Report struct {
 	Reading string `json:"reading,omitempty"`
 	// Observed says what the kit has watched and measured of a handler or a loop, such as its lease.
 	Observed []string `json:"observed,omitempty"`
+	// HasUnstatedCap says that the store has forgotten a message because of later ones, and that the test states no Cap.
+	HasUnstatedCap bool `json:"unstated_cap,omitempty"`
 	// HandWritten lists the hand-written plans that passed.
 	HandWritten []string `json:"named,omitempty"`
 	// NotReached lists the scenes that ran without a violation, but whose log does not show their situation.
@@ -142,6 +144,10 @@ type Reason struct {
 	// Sentence says what the store answered and why that is wrong. Wrong says it in a few words, for the arrow.
 	Sentence string `json:"sentence"`
 	Wrong    string `json:"wrong"`
+	// Drawn are the parts of Sentence that a picture of the steps says, too. Named lists operations that Sentence refers to, so that
+	// the picture has them even if Operations does not.
+	Drawn []string `json:"drawn,omitempty"`
+	Named []int    `json:"named,omitempty"`
 	// Right is an answer that the store could have given instead, as a history prints it. It is empty if none is known.
 	Right string `json:"right,omitempty"`
 	// WrongOperation is the number of the operation that violated the invariant. If only a later answer shows that, ShownBy
@@ -159,8 +165,11 @@ type Reason struct {
 	Statements []Statement `json:"statements,omitempty"`
 	// Shows states facts of a delivery log that point to the cause, and the limits of the verdict. It may be empty.
 	Shows string `json:"shows,omitempty"`
-	// Advice is a remedy. It begins with "In general" if the log leaves the cause open. It is empty for stores.
-	Advice string `json:"advice,omitempty"`
+	// Advice is a remedy. It is empty for stores. AdviceIsGeneral says that the log leaves the cause open.
+	Advice          string `json:"advice,omitempty"`
+	AdviceIsGeneral bool   `json:"advice_is_general,omitempty"`
+	// NeedsRecipe says that Advice introduces a claim; see [Report.Recipe].
+	NeedsRecipe bool `json:"needs_recipe,omitempty"`
 	// Source is the line of the user's code to look at first, such as "billing/charge.go:17". It has sent a statement that the
 	// verdict rests on. The path begins at the root of the repository. It may be empty.
 	Source string `json:"source,omitempty"`

@@ -36,6 +36,7 @@ func withZoneHint(reasons []checker.Reason, h *Harness) []checker.Reason {
 	first := &reasons[0]
 	first.Shows = strings.TrimSpace(fmt.Sprintf("%s This plan fails in sessions at %s, and passes in UTC.", first.Shows, zones.Stated(h)[0]))
 	first.Advice = "Store each time with its zone, or let one clock both write and compare it."
+	first.AdviceIsGeneral, first.NeedsRecipe = false, false
 	isMariaDB := func(server adapters.Data) bool { // no other server has both zones and a placeholder of its own
 		return server.StatedOffsets != nil && server.Respell != nil
 	}

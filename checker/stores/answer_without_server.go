@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -48,12 +49,11 @@ func (j *Judge) fitsWithout(rules *spec.Rules, g keyGroup, some ...*spec.Event) 
 }
 
 // describeInvented is describe for an answer that did not come from the server.
-func describeInvented(h *history.History, found *violation) (sentence, arrow string) {
-	arrow = "the server could not be reached"
-	sentence = fmt.Sprintf("%s, but %s (fault %d: %s). So the answer did not come from the server.",
-		answerInWords(h, found.cause), arrow, found.cause.Unreachable, h.Faults[found.cause.Unreachable-1].Name)
+func describeInvented(r *checker.Reason, h *history.History, found *violation) {
+	r.Wrong = "the server could not be reached"
+	r.Sentence = fmt.Sprintf("%s, but %s (fault %d: %s). So the answer did not come from the server.",
+		answerInWords(h, found.cause), r.Wrong, found.cause.Unreachable, h.Faults[found.cause.Unreachable-1].Name)
 	if found.cause != found.event {
-		sentence += " The answer to " + call(found.event) + " shows this."
+		addWitness(r, found.event)
 	}
-	return sentence, arrow
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/internal/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
@@ -15,57 +16,99 @@ import (
 // maxStatesShown limits how many possible states of a record a sentence lists.
 const maxStatesShown = 4
 
-// describe returns the sentence that explains a violation, and the few words for the arrow at its operation. The
+// describe writes the sentence that explains a violation, and the few words for the arrow at its operation. The
 // sentence says what the store did, why that is wrong, and what the record was.
-func (j *Judge) describe(h *history.History, rules *spec.Rules, id model.InvariantID, found *violation, shown []int, other *model.Key) (sentence, arrow string) {
-	if found.invented {
-		return describeInvented(h, found)
+func (j *Judge) describe(r *checker.Reason, h *history.History, rules *spec.Rules, found *violation, other *model.Key) {
+	switch {
+	case found.invented:
+		describeInvented(r, h, found)
+	case found.ignoredFault:
+		j.describeIgnoredFault(r, found)
+	case found.cause != found.event:
+		j.describeCause(r, h, rules, found)
+	case found.wrong != nil && r.Invariant != model.KeysIndependent:
+		r.Sentence, r.Wrong = describeWrongFields(found)
+	default:
+		j.describeAnswer(r, h, rules, found, other)
 	}
-	if found.ignoredFault {
-		return j.describeIgnoredFault(found)
-	}
-	if found.cause != found.event {
-		return j.describeCause(h, rules, id, found)
-	}
-	if found.wrong != nil && id != model.KeysIndependent {
-		return describeWrongFields(found)
-	}
+}
+
+// describeAnswer is describe for an answer that is wrong by itself.
+func (j *Judge) describeAnswer(r *checker.Reason, h *history.History, rules *spec.Rules, found *violation, other *model.Key) {
+	id := r.Invariant
 	answer, record := answerInWords(h, found.event), recordBefore(h, found)
-	arrow = j.whyWrong(rules, id, found, shown, other)
+	arrow := j.whyWrong(rules, id, found, r.Operations, other)
 	switch right := rightClaim(rules, found); {
 	case arrow == "" && len(found.before) == 0:
-		return answer + ", but no order of the operations explains this.", "nothing explains this answer"
+		r.Sentence, r.Wrong = answer+", but no order of the operations explains this.", "nothing explains this answer"
 	case arrow == "" && record == "":
-		return answer + ", but there was no record.", "there was no record"
+		contradict(r, answer, "there was no record")
 	case arrow == "":
-		return answer + ", but the record was " + record + ".", "the record was in another state"
+		r.Sentence, r.Wrong = answer+", but the record was "+record+".", "the record was in another state"
+		nameClaims(r, found.before)
 	case id == model.AtMostOneEffect || id == model.NoLostEffect || found.event.Kind == model.Deliver:
-		return answer + ", but " + arrow + ".", arrow // the table lists the effects, which matter more than the record
+		contradict(r, answer, arrow) // the table lists the effects, which matter more than the record
 	case right != nil && id != model.StaleClaimRefused:
-		return answer + ", but " + arrow + ". The record should now be " + right.Summary(h) + ".", arrow
-	case record != "" && !strings.HasSuffix(arrow, record): // "already DEAD" needs no second DEAD
-		return answer + ", but " + arrow + ". The earlier answers imply that the record was " + record + ".", arrow
+		contradict(r, answer, arrow)
+		r.Sentence += " The record should now be " + right.Summary(h) + "."
+	default:
+		contradict(r, answer, arrow)
+		if !strings.HasSuffix(arrow, record) { // "already DEAD" needs no second DEAD
+			addRecord(r, h, found)
+		}
 	}
-	return answer + ", but " + arrow + ".", arrow
+}
+
+// contradict begins the sentence with an answer, and with the words of its arrow.
+func contradict(r *checker.Reason, answer, arrow string) {
+	r.Wrong = arrow
+	r.Sentence = answer + ", but " + arrow + "."
+	r.Drawn = append(r.Drawn, r.Sentence)
+}
+
+// addRecord adds the states of the record before the call, if there was one.
+func addRecord(r *checker.Reason, h *history.History, at *violation) {
+	if record := recordBefore(h, at); record != "" {
+		r.Sentence += " The earlier answers imply that the record was " + record + "."
+		nameClaims(r, at.before)
+	}
+}
+
+// nameClaims notes the claims that the summaries of these states refer to.
+func nameClaims(r *checker.Reason, states spec.Possible) {
+	for _, s := range states {
+		isNamed := s.State == model.Processing || s.State == model.Done
+		if isNamed && s.Claim > 0 && !slices.Contains(r.Named, s.Claim) {
+			r.Named = append(r.Named, s.Claim)
+		}
+	}
+}
+
+// addWitness adds the later call whose answer shows the mistake.
+func addWitness(r *checker.Reason, later *spec.Event) {
+	words := " The answer to " + call(later) + " shows this."
+	r.Sentence += words
+	r.Drawn = append(r.Drawn, words)
+	r.Named = append(r.Named, later.ID)
 }
 
 // describeCause is describe for a call whose mistake only a later answer shows.
-func (j *Judge) describeCause(h *history.History, rules *spec.Rules, id model.InvariantID, found *violation) (sentence, arrow string) {
+func (j *Judge) describeCause(r *checker.Reason, h *history.History, rules *spec.Rules, found *violation) {
 	at := violation{key: found.key, event: found.cause, before: j.statesBefore(rules, found.key, found.cause)}
-	if arrow = "it wrote no effect and changed nothing"; !found.idle {
-		arrow = j.whyWrongBefore(rules, id, &at)
+	arrow := "it wrote no effect and changed nothing"
+	if !found.idle {
+		arrow = j.whyWrongBefore(rules, r.Invariant, &at)
 	}
 	if found.risky {
 		arrow = whatRiskyCallDid(found.cause)
 	}
-	sentence = answerInWords(h, found.cause) + ", but " + arrow + "."
 	if found.cause.Kind == model.ServerCrash {
-		sentence = fmt.Sprintf("The server crashed (#%d), and %s.", found.cause.ID, arrow)
+		r.Sentence, r.Wrong = fmt.Sprintf("The server crashed (#%d), and %s.", found.cause.ID, arrow), arrow
+	} else {
+		contradict(r, answerInWords(h, found.cause), arrow)
 	}
-	if record := recordBefore(h, &at); record != "" {
-		sentence += " The earlier answers imply that the record was " + record + "."
-	}
-	return sentence + " The answer to " + call(found.event) + " shows this.", arrow
+	addRecord(r, h, &at)
+	addWitness(r, found.event)
 }
 
 // whyWrongBefore returns why a call is wrong whose mistake only a later answer shows.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
@@ -80,11 +81,12 @@ func isOfLostCompletion(h *history.History) bool {
 }
 
 // describeIgnoredFault is describe for a call that findIgnoredFault has found.
-func (j *Judge) describeIgnoredFault(found *violation) (sentence, arrow string) {
+func (j *Judge) describeIgnoredFault(r *checker.Reason, found *violation) {
 	e := found.cause
 	did := j.ignoredFault(e)
-	sentence = fmt.Sprintf("%s %s (#%d, fault %d). The answer to %s shows this.", methodOf(e.Kind), did, e.ID, e.Fault, call(found.event))
-	return sentence, "it " + did
+	r.Sentence = fmt.Sprintf("%s %s (#%d, fault %d).", methodOf(e.Kind), did, e.ID, e.Fault)
+	r.Wrong = "it " + did
+	addWitness(r, found.event)
 }
 
 // methodOf names a call as the store's code does.

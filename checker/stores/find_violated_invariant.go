@@ -54,7 +54,7 @@ func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) 
 		together = j.Together
 	}
 	r.Operations = relevantOperations(j.events, found, together)
-	r.Sentence, r.Wrong = j.describe(h, rules, id, found, r.Operations, other)
+	j.describe(r, h, rules, found, other)
 	if found.cause == found.event {
 		r.Right = rightAnswer(h, rules, found)
 		if did := j.ignoredFault(found.event); did != "" && r.Wrong != missingErrorOfContext {
@@ -66,8 +66,10 @@ func (j *Judge) reason(h *history.History, rules *spec.Rules, found *violation) 
 	}
 	if id != model.AtMostOneEffect && len(r.Effects) > 1 {
 		r.Sentence += fmt.Sprintf(" The message had %d effects, from %s.", len(r.Effects), numbers(r.Effects))
+		r.Named = append(r.Named, r.Effects...)
 	} else if further := furtherCompletions(j.events, found.event); len(further) > 0 && checker.LeadsToTwoOwners(id) {
 		r.Sentence += fmt.Sprintf(" After it, %s completed the message, too.", numbers(further))
+		r.Named = append(r.Named, further...)
 	}
 	return r
 }

@@ -23,7 +23,9 @@ func KnownLimit(h *history.History) (checker.Finding, model.Contract) {
 		needs = wording.AppendNew(needs, f.needs)
 		fixes = wording.AppendNew(fixes, f.fix)
 	}
-	found.Needs = strings.Join(needs, " ")
+	if hasOnlyHint := len(needed) == 1 && needed[0].hint != ""; !hasOnlyHint { // see [Judge.MissingFacts]
+		found.Needs = strings.Join(needs, " ")
+	}
 	found.Fix = strings.Join(fixes, " ")
 	return found, withFacts(h, needed).Contract
 }

@@ -48,7 +48,7 @@ func likelyFacts(h *history.History) []possibleFact {
 			set:   func(h *history.History) { f.set(&h.Contract) },
 			line:  lineToState(f.field, f.set),
 			needs: "This is right if " + f.means + ".",
-			fix:   "If that is your design, state it:",
+			fix:   "If these steps are your design, state it:",
 		})
 	}
 	return append(likely, factsOfTime(h)...)

@@ -52,6 +52,7 @@ func merge(shards []input) input {
 		r.KeepEvidence(&checker.Report{Withdrawn: one.Withdrawn})
 		r.Gaps = appendNew(r.Gaps, one.Gaps...)
 		r.Observed = appendNew(r.Observed, one.Observed...)
+		r.HasUnstatedCap = r.HasUnstatedCap || one.HasUnstatedCap
 		addAccepted(r, one.Accepted)
 		r.Stated = appendNew(r.Stated, one.Stated...)
 		r.Facts = appendNew(r.Facts, one.Facts...)

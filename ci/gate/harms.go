@@ -74,8 +74,8 @@ func harmsOf(risk model.Risk) harms {
 func factsOf(r *checker.Report) (names []string) {
 	for name, h := range harmsByName() {
 		isFact := func(fact string) bool { return h.fact != "" && strings.HasPrefix(fact, h.fact) }
-		isMeasured := func(text string) bool { return name == "Cap" && strings.HasPrefix(text, "cap: the store forgot") }
-		if slices.ContainsFunc(r.Facts, isFact) || slices.ContainsFunc(r.Observed, isMeasured) {
+		isMeasured := name == "Cap" && r.HasUnstatedCap
+		if slices.ContainsFunc(r.Facts, isFact) || isMeasured {
 			names = append(names, name)
 		}
 	}
@@ -111,7 +111,7 @@ func reasonsAgainst(id model.InvariantID, r *checker.Report) (reasons []string) 
 	for _, name := range factsOf(r) {
 		allows(model.Risk(name), "states %s")
 	}
-	for _, w := range waivers(r) {
+	for _, w := range r.Waivers {
 		allows(model.Risk(w.Invariant), "has a waiver for %s")
 	}
 	if reasons != nil || r.Verdict == checker.Violated {

@@ -185,7 +185,7 @@ func (r *result) adviceFor(store string) string {
 }
 
 func (p *policy) row(in input) row {
-	r := row{path: in.path, report: in.report, running: in.running, waivers: waivers(&in.report), outcome: outcomeOf(in.report.Verdict), shards: in.shards}
+	r := row{path: in.path, report: in.report, running: in.running, waivers: in.report.Waivers, outcome: outcomeOf(in.report.Verdict), shards: in.shards}
 	r.isOutdated = in.isOutdated
 	r.remarks = p.remarksOnPromises(&in.report)
 	r.report.Assess() // from its counts, whatever it says of itself
@@ -231,19 +231,6 @@ func (p *policy) row(in input) row {
 		object(inconclusive, "does not show that its pass is complete, which %s demands; only a whole run with this release can"+toAllow, p.source("complete", ""))
 	}
 	return r
-}
-
-// waivers returns the waivers of a report. Old reports have no list of waivers, only entries in Unchecked that begin
-// with "waived: ".
-func waivers(r *checker.Report) []checker.Waiver {
-	all := slices.Clone(r.Waivers)
-	for _, c := range r.Unchecked {
-		reason, waived := strings.CutPrefix(c.Why, "waived: ")
-		if waived && !slices.ContainsFunc(all, func(w checker.Waiver) bool { return w.Invariant == c.Invariant }) {
-			all = append(all, checker.Waiver{Invariant: c.Invariant, Reason: reason})
-		}
-	}
-	return all
 }
 
 func outcomeOf(v checker.Verdict) outcome {

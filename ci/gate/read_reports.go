@@ -163,10 +163,10 @@ func decode(text []byte) (checker.Report, error) {
 	var r checker.Report
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
-	type report checker.Report // without UnmarshalJSON, which accepts unknown fields
-	if err := d.Decode((*report)(&r)); err != nil {
+	if err := d.Decode(&r); err != nil {
 		return checker.Report{}, fmt.Errorf("not a report of schema %d: %w", checker.Schema, err)
 	}
+	r.Upgrade()
 	return r, checkConsistency(&r)
 }
 

@@ -17,10 +17,9 @@ import (
 type Advice struct {
 	Facts, Remedy string
 	Line          string // of the user's code that is at fault
+	isGeneral     bool   // the remedy follows from the cell alone
+	needsRecipe   bool
 }
-
-// useSafeClaim ends each remedy that introduces a claim. The report then adds the whole recipe, once.
-const useSafeClaim = " For work outside your database, use a safe claim."
 
 // Shows returns advice that has only facts.
 func Shows(format string, args ...any) Advice { return Advice{Facts: fmt.Sprintf(format, args...)} }
@@ -31,6 +30,22 @@ func Remedy(text string) Advice { return Advice{Remedy: text} }
 // So adds the remedy that follows from the facts.
 func (a Advice) So(remedy string) Advice {
 	a.Remedy = remedy
+	a.needsRecipe = false
+	return a
+}
+
+// withSafeClaim ends a remedy that introduces a claim. The report then adds the whole recipe, once.
+func (a Advice) withSafeClaim() Advice {
+	a.Remedy += " For work outside your database, use a safe claim."
+	a.needsRecipe = true
+	return a
+}
+
+// inGeneral adds a remedy that the reader must not take for a diagnosis.
+func (a Advice) inGeneral(general Advice) Advice {
+	a.Remedy = "In general, " + general.Remedy
+	a.needsRecipe = general.needsRecipe
+	a.isGeneral = true
 	return a
 }
 

@@ -59,7 +59,7 @@ func inLoop(explain func(*Loop, *messagelog.Message) (string, Advice)) explanati
 }
 
 // Explain says what has happened, and adds the cause and the fix if the log shows them.
-func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
+func (Explainer) Explain(v *deliveries.Violation) checker.Reason {
 	sentence, a := explanations()[v.Kind](v)
 	if v.Of.HasUnusualKey {
 		a = OnUnusualKey(a, v.Log)
@@ -74,10 +74,12 @@ func (Explainer) Explain(v *deliveries.Violation) deliveries.Explanation {
 	if v.Log.Has(deliverylog.TimesOut) {
 		a.Remedy += " Treat a timeout like any other error."
 	}
-	return deliveries.Explanation{
+	return checker.Reason{
 		Sentence:        sentence,
 		Shows:           a.Facts,
 		Advice:          a.Remedy,
+		AdviceIsGeneral: a.isGeneral,
+		NeedsRecipe:     a.needsRecipe,
 		Source:          a.Line,
 		SourceIsGeneral: a.Line != "" && !isBlamed,
 	}

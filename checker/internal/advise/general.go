@@ -18,7 +18,7 @@ func (a Advice) Complete(l *deliverylog.Log, m *messagelog.Message, violated mod
 	// If a rule knows the bug of a loop and names no line, the bug is in its settings or in its calls to the broker.
 	isOutsideRequests := l.OfLoop() && a.Remedy != ""
 	if a.Remedy == "" {
-		a.Remedy = "In general, " + generalRemedy(l, violated) // so that the reader does not take it for a diagnosis
+		a = a.inGeneral(generalRemedy(l, violated))
 	}
 	if a.Line == "" && !isOutsideRequests {
 		a.Line = decidingLine(l, m, violated)
@@ -37,25 +37,25 @@ func (a Advice) withMissingTopic(l *deliverylog.Log) Advice {
 	return a.And(fmt.Sprintf("The loop asked for the topic %q, which the test's broker does not have.", l.Events[at].Detail))
 }
 
-func generalRemedy(l *deliverylog.Log, violated model.InvariantID) string {
+func generalRemedy(l *deliverylog.Log, violated model.InvariantID) Advice {
 	causes := messagelog.CausesIn(l)
 	switch {
 	case violated == model.KeyOrderKept:
-		return "finish each message of a key before you begin the next one, also after an error."
+		return Remedy("finish each message of a key before you begin the next one, also after an error.")
 	case violated == model.EveryCallReturns:
-		return "pass the context to everything that waits."
+		return Remedy("pass the context to everything that waits.")
 	case l.OfRelay():
-		return "publish only committed rows, mark a row only after the broker has confirmed it, and try again after each error."
+		return Remedy("publish only committed rows, mark a row only after the broker has confirmed it, and try again after each error.")
 	case violated == model.AtMostOneEffect:
-		return remedyOfRepeat(l, causes)
+		return Remedy(remedyOfRepeat(l, causes))
 	case violated == model.NoLostEffect && l.OfLoop():
-		return "commit or acknowledge a message only after its effect, and try it again after each error."
+		return Remedy("commit or acknowledge a message only after its effect, and try it again after each error.")
 	case violated == model.NoLostEffect:
-		return remedyOfLoss(causes)
+		return Remedy(remedyOfLoss(causes))
 	case causes.Include(model.CrashedWorker):
-		return "give each claim a lease, after which another worker takes the message over." + useSafeClaim
+		return Remedy("give each claim a lease, after which another worker takes the message over.").withSafeClaim()
 	}
-	return "release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done." + useSafeClaim
+	return Remedy("release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done.").withSafeClaim()
 }
 
 func remedyOfRepeat(l *deliverylog.Log, causes messagelog.Causes) string {

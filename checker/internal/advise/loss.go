@@ -13,8 +13,7 @@ import (
 
 const (
 	RemedyHalf   = "Write all parts in one transaction, or let each part go on if it is already done."
-	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error." +
-		useSafeClaim
+	remedyMarked = "Mark a message as done only after its effect, or in the same transaction. While there is only a claim, return an error."
 )
 
 // OnLoss says why a handler has acknowledged a message without its effect. missing is the name of that effect.
@@ -114,7 +113,7 @@ func adviseOnRetry(by trace) Advice {
 		first, again := requests[i-1], requests[i]
 		if first.HasSameRequest(again) && first.IsChange() && again.FoundNothing() {
 			return Shows("%s was sent again after its reply was lost, so it met its own write.", first.QuotedRequest()).
-				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error." + useSafeClaim).At(again)
+				So("Take a message for a duplicate only if its work is finished. While there is only a claim, return an error.").withSafeClaim().At(again)
 		}
 	}
 	return Advice{}
@@ -174,7 +173,7 @@ func adviseOnSkipAfterFailure(first, next trace) Advice {
 	case first.changedData():
 		return adviseOnMarkOfFailure(first, next)
 	case first.Requests() == nil && next.Requests() == nil:
-		return Shows("The delivery after the failed one skipped the work.").So(remedyMarked)
+		return Shows("The delivery after the failed one skipped the work.").So(remedyMarked).withSafeClaim()
 	}
 	return Advice{}
 }
@@ -190,13 +189,13 @@ func adviseOnMarkOfFailure(first, next trace) Advice {
 		if len(meetings) == 0 {
 			continue
 		}
-		found := Shows("The failed delivery had sent %s, and the next one skipped the work.", mark.QuotedRequest()).So(remedyMarked)
+		found := Shows("The failed delivery had sent %s, and the next one skipped the work.", mark.QuotedRequest()).So(remedyMarked).withSafeClaim()
 		if len(meetings) > 1 {
 			return found // the write may be a right claim, which a second request has misread
 		}
 		return found.At(mark)
 	}
-	return Shows("The delivery after the failed one skipped the work.").So(remedyMarked)
+	return Shows("The delivery after the failed one skipped the work.").So(remedyMarked).withSafeClaim()
 }
 
 // commitAfterError returns the end of a transaction that had a write before the delivery's failure, and was committed after it.

@@ -44,7 +44,7 @@ func adviseOnOwnMark(traces []trace) Advice {
 	if len(refusals) != 1 {
 		return Advice{}
 	}
-	return Shows("The job ran again, and %s met what an earlier try had left.", refusals[0].QuotedRequest()).So(remedyMarked).At(refusals[0])
+	return Shows("The job ran again, and %s met what an earlier try had left.", refusals[0].QuotedRequest()).So(remedyMarked).withSafeClaim().At(refusals[0])
 }
 
 // adviseOnQueueKeys is for a test that accepts [model.QueueLosesJob], and whose job was lost at a request to other keys.

@@ -26,7 +26,7 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	}
 	if violated == model.NoLostEffect && slices.ContainsFunc(tracesOf(m), trace.isAcknowledgedByRefusal) {
 		return Advice{Facts: "An unfinished request got the same answer as a finished one, so the client could not tell them apart.", Line: a.Line}.
-			So("Give these two different answers. Release the key if the endpoint fails, and give the claim a short lease." + useSafeClaim)
+			So("Give these two different answers. Release the key if the endpoint fails, and give the claim a short lease.").withSafeClaim()
 	}
 	if violated == model.EveryMessageEnds && slices.ContainsFunc(tracesOf(m), func(t trace) bool { return t.Acknowledged }) {
 		if len(messagelog.CausesIn(l)) == 0 {
@@ -41,10 +41,13 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	}
 	a.Facts = tell.InWordsOfHTTP(a.Facts)
 	a.Remedy = tell.InWordsOfHTTP(a.Remedy)
-	if a.Remedy == "" {
-		a.Remedy = remedyOfMiddleware(l, violated)
+	switch {
+	case a.Remedy != "":
+		return a
+	case violated == model.DoneStaysDone:
+		return a.So("Save the status, the Content-Type and all bytes of the body in one write, under the whole key. Until then, answer 409 to a duplicate.")
 	}
-	return a
+	return a.inGeneral(remedyOfMiddleware(l, violated))
 }
 
 func (t trace) isAcknowledgedByRefusal() bool {
@@ -101,21 +104,19 @@ func hasOneServer(l *deliverylog.Log) bool {
 	})
 }
 
-func remedyOfMiddleware(l *deliverylog.Log, violated model.InvariantID) string {
+func remedyOfMiddleware(l *deliverylog.Log, violated model.InvariantID) Advice {
 	causes := messagelog.CausesIn(l)
 	switch {
-	case violated == model.DoneStaysDone:
-		return "Save the status, the Content-Type and all bytes of the body in one write, under the whole key. Until then, answer 409 to a duplicate."
 	case violated == model.NoLostEffect:
-		return "In general, answer with a 2xx only if the endpoint has succeeded for this key. Answer 409 while it is at work, and 503 if the store fails." +
-			useSafeClaim
+		return Remedy("answer with a 2xx only if the endpoint has succeeded for this key. Answer 409 while it is at work, and 503 if the store fails.").
+			withSafeClaim()
 	case violated == model.EveryMessageEnds:
-		return "In general, release the claim with defer and context.WithoutCancel if the endpoint fails, and give it a short lease in case that fails, too." +
-			useSafeClaim
+		return Remedy("release the claim with defer and context.WithoutCancel if the endpoint fails, and give it a short lease in case that fails, too.").
+			withSafeClaim()
 	case violated != model.AtMostOneEffect, causes.Include(model.ExpiredLease), causes.Include(model.Race):
-		return "In general, " + tell.InWordsOfHTTP(generalRemedy(l, violated))
+		return Remedy(tell.InWordsOfHTTP(generalRemedy(l, violated).Remedy))
 	case causes.Include(model.StoreError):
-		return "In general, answer 503 if the store cannot say whether the key is new, and never release a key whose response may be saved."
+		return Remedy("answer 503 if the store cannot say whether the key is new, and never release a key whose response may be saved.")
 	}
-	return "In general, save each response that follows an effect, with context.WithoutCancel, and keep it for as long as a client may retry."
+	return Remedy("save each response that follows an effect, with context.WithoutCancel, and keep it for as long as a client may retry.")
 }

@@ -128,7 +128,7 @@ func (r repetition) adviseOnRacingChecks(a, b trace) Advice {
 	case both.Remedy != "":
 		return both
 	case !r.second.Transaction:
-		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it." + useSafeClaim)
+		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.").withSafeClaim()
 	case r.deletion(a) != nil || r.deletion(b) != nil:
 		return both.At(messagelog.Step{})
 	case isSQL:

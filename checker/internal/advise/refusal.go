@@ -75,7 +75,7 @@ func causeOfRefusal(traces []trace) Advice {
 		return Shows("The handler refuses the message without a request, so the cause is in its process.")
 	case isEndless:
 		return Shows("%s set a key without an expiry, which refuses each later delivery.", endless.QuotedRequest()).
-			So("Give the key its expiry in the command that sets it." + useSafeClaim).At(endless)
+			So("Give the key its expiry in the command that sets it.").withSafeClaim().At(endless)
 	}
 	return adviseOnBlockingWrite(traces[:len(traces)-1], last)
 }
@@ -102,7 +102,7 @@ func adviseOnBlockingWrite(earlier []trace, refused trace) Advice {
 		}
 		return Shows("%s outlived its delivery, and the later ones stop where they meet it.", write.QuotedRequest()).
 			So("If that is a claim, let a later delivery take it over after a deadline; scenarios.HandlerLease states a long one. " +
-				"If it is a part of the work, write all parts in one transaction." + useSafeClaim).
+				"If it is a part of the work, write all parts in one transaction.").withSafeClaim().
 			At(write)
 	}
 	return Advice{}

@@ -67,9 +67,9 @@ type kindRecorder struct {
 	seen map[deliveries.Kind]bool
 }
 
-func (r kindRecorder) Explain(v *deliveries.Violation) deliveries.Explanation {
+func (r kindRecorder) Explain(v *deliveries.Violation) checker.Reason {
 	r.seen[v.Kind] = true
-	return deliveries.Explanation{}
+	return checker.Reason{}
 }
 
 func judgeTwice(t rapid.TB, l *deliverylog.Log) {

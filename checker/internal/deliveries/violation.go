@@ -79,37 +79,26 @@ func violates(m *messagelog.Message, l *deliverylog.Log, id model.InvariantID, w
 
 // Explainer words what the judge has decided. The judge only copies these words into its report.
 type Explainer interface {
-	Explain(*Violation) Explanation
+	// Explain returns a reason that has only its words and its line.
+	Explain(*Violation) checker.Reason
 	// DrawStory draws the steps that show a violation.
 	DrawStory(*deliverylog.Log, *checker.Reason) string
 	// UnclearPlace says why a message that may be in this topic is not proved to be lost.
 	UnclearPlace(l *deliverylog.Log, topic string) string
 }
 
-// Explanation has the fields of [checker.Reason] that are text.
-type Explanation struct {
-	Sentence, Shows, Advice, Source string
-	SourceIsGeneral                 bool
-}
-
 // silent is the [Explainer] for a question that needs only the verdict.
 type silent struct{}
 
-func (silent) Explain(*Violation) Explanation                       { return Explanation{} }
+func (silent) Explain(*Violation) checker.Reason                    { return checker.Reason{} }
 func (silent) DrawStory(*deliverylog.Log, *checker.Reason) string   { return "" }
 func (silent) UnclearPlace(_ *deliverylog.Log, topic string) string { return topic }
 
 func (r *judgement) reasonOf(v *Violation) checker.Reason {
-	text := r.explainer.Explain(v)
-	return checker.Reason{
-		Invariant:       v.Invariant,
-		Statement:       v.Invariant.Statement(),
-		MessageID:       wording.MessageName(v.Of.Number),
-		Wrong:           v.wrong,
-		Sentence:        text.Sentence,
-		Shows:           text.Shows,
-		Advice:          text.Advice,
-		Source:          text.Source,
-		SourceIsGeneral: text.SourceIsGeneral,
-	}
+	reason := r.explainer.Explain(v)
+	reason.Invariant = v.Invariant
+	reason.Statement = v.Invariant.Statement()
+	reason.MessageID = wording.MessageName(v.Of.Number)
+	reason.Wrong = v.wrong
+	return reason
 }

@@ -3,9 +3,7 @@ package tell
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/effectonce/effectonce/checker/internal/wording"
@@ -19,7 +17,7 @@ type StoreViolation struct {
 	Operations              []int
 	WrongOperation, ShownBy int
 	Wrong, Sentence, Source string
-	Fields                  []string
+	Fields, Drawn           []string
 	Statements              []StoreStatement
 }
 
@@ -61,26 +59,18 @@ func DrawCalls(h *history.History, v *StoreViolation) (picture, sentence string)
 	return b.String(), s.words.withMethodNames(v.beyondArrows())
 }
 
-var laterAnswer = regexp.MustCompile(` The answer to \S+ #\d+ by w\d+ shows this\.`)
-
 // beyondArrows returns what the sentence adds to the two arrows.
 func (v *StoreViolation) beyondArrows() string {
-	sentence := laterAnswer.ReplaceAllString(v.Sentence, "")
-	if _, rest, hasArrow := strings.Cut(sentence, ", but "+v.Wrong+"."); hasArrow && v.Fields == nil {
-		return rest
+	sentence := v.Sentence
+	for _, part := range v.Drawn {
+		sentence = strings.Replace(sentence, part, "", 1)
 	}
 	return sentence
 }
 
-var namedOperation = regexp.MustCompile(`[ (]#(\d+)`)
-
-// shown returns the listed operations, and each one that the sentence or another row names.
+// shown returns the listed operations, and each one that another row names.
 func (v *StoreViolation) shown(h *history.History) (shown []*history.Operation) {
 	ids := slices.Clone(v.Operations)
-	for _, named := range namedOperation.FindAllStringSubmatch(v.Sentence, -1) {
-		id, _ := strconv.Atoi(named[1]) // too many digits give a number that no operation has
-		ids = append(ids, id)
-	}
 	ids = slices.DeleteFunc(ids, func(id int) bool { return id < 1 || id > len(h.Operations) })
 	for _, id := range ids {
 		if claim := h.Operations[id-1].Claim; claim > 0 {

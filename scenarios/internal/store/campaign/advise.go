@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -20,8 +19,8 @@ import (
 // advise says what to do about a violation that no fact or risk explains. isSteady says that the plan has failed in each run, so that
 // one pass of a changed plan means something.
 func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, found *finding, isSteady bool) {
-	if strings.HasPrefix(found.Fix, "If that is your design") && found.suspect != suspectCap { // it may be a bug just as well
-		found.Fix = cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f)) + "\n" + strings.Replace(found.Fix, "If that is", "If these steps are", 1)
+	if found.offersDesign { // it may be a bug just as well
+		found.Fix = cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f)) + "\n" + found.Fix
 	}
 	if found.Fix != "" || g.Config.StopsAtFirst {
 		return

@@ -152,10 +152,11 @@ func (g *Campaign) blockedFinding(f *diagnose.Failure) checker.Finding {
 		fix = "Give a claim a shorter time than a DONE record, a little more than the longest work: use a safe claim."
 	}
 	return checker.Finding{
-		Invariant: f.Judgement.Reason.Invariant,
-		Needs:     "This needs a worker that crashes or fails after its claim.",
-		Fix:       fix + " If a message may be lost then, accept the risk:",
-		Lines:     []string{`scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`},
+		Invariant:   f.Judgement.Reason.Invariant,
+		Needs:       "This needs a worker that crashes or fails after its claim.",
+		Fix:         fix + " If a message may be lost then, accept the risk:",
+		NeedsRecipe: true,
+		Lines:       []string{`scenarios.Accept(scenarios.CrashBlocksMessage, "why that is so")`},
 	}
 }
 

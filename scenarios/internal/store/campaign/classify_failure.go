@@ -41,6 +41,7 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	found.Invariant = reason.Invariant
 	found.call = h.Operations[reason.WrongOperation-1].Kind
 	if found.Lines != nil {
+		found.offersDesign = !slices.Equal(stated.Facts(), h.Contract.Facts())
 		found.nextTarget = new(g.Target.Under(stated))
 		return found
 	}
@@ -62,6 +63,7 @@ func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
 	found.Fix = "Let Begin write a safe claim, in the step that checks for one. " +
 		"If you can live with that race, test the store with its caller in scenarios.Idempotent, and state scenarios.AtLeastOnce(). " +
 		"That gives up each check for a second effect."
+	found.NeedsRecipe = true
 	found.suspect = suspectNoClaim
 	found.nextTarget = new(g.Target)
 	found.nextTarget.LeftOut = append(slices.Clip(g.Target.LeftOut), secondWorker())

@@ -33,6 +33,7 @@ type finding struct {
 	replays    diagnose.Replays // of the small plan
 
 	leavesRowOut bool // see pastRow
+	offersDesign bool // its Lines state a fact of the contract
 }
 
 // Parts implements [findings.Finding].

@@ -43,7 +43,8 @@ func (g *Campaign) lookForCap(ctx context.Context, total *Totals, until time.Tim
 	seen := played.Result.Flood
 	if seen.Witness != nil { // the flood has found a cap, so it has a measurement to report
 		total.soFar.Observed = append(total.soFar.Observed, seen.Gap())
-		total.soFar.Notes = append(total.soFar.Notes, checker.Note{Kind: note.Warning, Text: seen.Gap(), About: "Cap"})
+		total.soFar.Notes = append(total.soFar.Notes, checker.Note{Kind: note.Warning, Text: seen.Gap()})
+		total.soFar.HasUnstatedCap = true
 	} else {
 		total.addGaps(secrets.Hide(seen.Gap()))
 	}

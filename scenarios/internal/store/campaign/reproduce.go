@@ -145,6 +145,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	}
 	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
 		found.Fix = g.fixOfInvariant(f)
+		found.NeedsRecipe = false
 	}
 	found.replays = replays
 	found.report.Replay = replays.String()

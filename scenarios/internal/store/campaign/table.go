@@ -197,7 +197,7 @@ func limitOfPromise(cause model.Cause, c model.Contract, r *checker.Report) stri
 	switch {
 	case waived != nil:
 		return "the test waives " + strings.Join(waived, ", ")
-	case cause == rows.Redelivery && slices.ContainsFunc(r.Notes, func(n checker.Note) bool { return n.About == "Cap" }):
+	case cause == rows.Redelivery && r.HasUnstatedCap:
 		return "a full store forgets it, and the test states no Cap"
 	case cause == rows.Redelivery && r.Scope.TTLAbove != "":
 		return "not tried at the end of the TTL"

@@ -69,6 +69,10 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 func blame(r *checker.Reason, c diagnose.Culprit) {
 	r.Source = c.Source
 	addHint(r, c.Sentence)
+	r.Named = append(r.Named, c.Others...)
+	if c.Sentence != "" && c.Operation > 0 {
+		r.Named = append(r.Named, c.Operation)
+	}
 	if c.Arrow == "" {
 		return
 	}

@@ -23,6 +23,7 @@ type Culprit struct {
 	Operation int    // 0: the steps do not tell
 	Source    string // the line of its guilty statement; it may be unknown
 	Sentence  string // what the statements or the control run have shown; it may be empty
+	Others    []int  // the further calls that Sentence names
 	// Overtaken is the culprit's method, if a rival has written between two of its requests.
 	Overtaken string
 	Arrow     string // if set, the arrow moves to the culprit, with these words
@@ -113,7 +114,7 @@ func (q *inquiry) overtakenCall() (Culprit, bool) {
 	}
 	sentence := fmt.Sprintf("%s: #%d wrote between two requests of %s #%d.",
 		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)
-	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Overtaken: run.MethodOf(overtaken.Kind)}, true
+	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Others: []int{last.rival}, Overtaken: run.MethodOf(overtaken.Kind)}, true
 }
 
 // afterRival returns the statements of an overtaken call that follow the first write of its rival inside it.
@@ -159,7 +160,7 @@ func (q *inquiry) lockWait() (Culprit, bool) {
 }
 
 func eitherCall(a, b int) Culprit {
-	return Culprit{Sentence: interleaved(a, b) + ", so the bug can be in either call."}
+	return Culprit{Sentence: interleaved(a, b) + ", so the bug can be in either call.", Others: []int{a, b}}
 }
 
 func interleaved(a, b int) string {
@@ -216,6 +217,7 @@ func (q *inquiry) bystander() (Culprit, bool) {
 		own := q.statements.where(func(s run.Statement) bool { return slices.Contains(ids, s.Operation) })
 		return Culprit{
 			Operation: ids[0],
+			Others:    ids[1:],
 			Source:    q.lineOfChange(own),
 			Sentence:  "The plan passes without " + calls + ", which should change nothing.",
 			Arrow:     "the plan passes without " + calls,
