@@ -6,7 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // MatrixCell is one cell of the guarantee matrix. It counts what happened to the effects of messages.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 )
 

@@ -3,7 +3,7 @@ package checker
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // Overtakings counts the races between one call of a store and a rival that makes up to four whole calls meanwhile. On a server the

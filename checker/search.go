@@ -3,7 +3,7 @@ package checker
 import (
 	"fmt"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // Search says which orders of two workers' requests a run has enumerated.

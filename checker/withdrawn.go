@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker/internal/tell"
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 

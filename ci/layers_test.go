@@ -14,7 +14,7 @@ const internal = "scenarios/internal/"
 func layers() [][]string {
 	return [][]string{
 		{"model/..."},
-		{"checker/internal/wording", "chaos/..."},
+		{"checker/wording", "chaos/..."},
 		{"checker/internal/messagelog"},
 		{"checker/internal/tell"},
 		{"checker/report"},

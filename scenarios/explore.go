@@ -15,7 +15,6 @@ import (
 	"unicode"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/checker/stores"
 	"github.com/effectonce/effectonce/model"
@@ -267,7 +266,7 @@ func Judge(recorded []byte, contract model.Contract) (checker.Report, error) {
 }
 
 func judgeFile(name string, harness *Harness) (checker.Report, error) {
-	text, err := inputfile.Read(name)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return checker.Report{}, fmt.Errorf("scenarios: EFFECTONCE_HISTORY: %w", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"golang.org/x/term"
 )
 
 // liveLine returns a function that shows a line while the test still runs. t.Log does so only under -v or -json. Otherwise
@@ -18,7 +20,7 @@ func liveLine(t *testing.T) func(string) {
 	}
 	return func(line string) {
 		fmt.Println(line)
-		if out, err := os.Stdout.Stat(); err == nil && out.Mode()&os.ModeCharDevice != 0 {
+		if term.IsTerminal(int(os.Stdout.Fd())) {
 			return // the terminal has it
 		}
 		toTerminal(line)

@@ -111,7 +111,7 @@ func parseDSN(dsn, addr, application string) (*pgxpool.Config, error) {
 	dsn = connstring.Trim(dsn)
 	config, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s", errNoDSN, connstring.Cause(dsn, err))
+		return nil, errNoDSN
 	}
 	conn := config.ConnConfig
 	if err := connstring.CheckPostgres(dsn, conn.RuntimeParams); err != nil {

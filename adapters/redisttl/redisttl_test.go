@@ -17,6 +17,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/chaos/proxy"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 func TestContractMatchesTheStore(t *testing.T) {
@@ -25,7 +26,7 @@ func TestContractMatchesTheStore(t *testing.T) {
 		t.Error(err)
 	}
 	want := "clock=server precision=1ms min-lease=1ms retention=by-itself lease-is-record=yes no-times=yes"
-	if got := strings.Join(c.Facts(), " "); got != want {
+	if got := strings.Join(history.FactsOf(c), " "); got != want {
 		t.Errorf("facts %q, want %q", got, want)
 	}
 	if c := Contract(time.Hour, time.Minute); c.Window != time.Hour || c.Redelivery != time.Minute || c.Validate() != nil {

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 // Locate finds out which package runs, and where a relative out is. go test runs each package in the package's own folder,
@@ -65,16 +67,8 @@ func packageOf(info *debug.BuildInfo, inTest bool, dir string) string {
 
 // modulePath is the path that a folder's go.mod declares; empty: there is none.
 func modulePath(dir string) string {
-	text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(text)) {
-		if words := strings.Fields(line); len(words) > 1 && words[0] == "module" {
-			return strings.Trim(words[1], "\"`")
-		}
-	}
-	return ""
+	text, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // a missing file declares none
+	return modfile.ModulePath(text)
 }
 
 // packageOfStack is the package of the outermost function that is not part of Go itself.

@@ -1,7 +1,6 @@
 package testrun
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // skipFormat must change with the fields of skip, because the gate refuses a field that it does not know.
@@ -128,14 +129,7 @@ func (s skip) write(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	temporary := path + "." + rand.Text()
-	if err := os.WriteFile(temporary, append(text, '\n'), 0o644); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return errors.Join(err, os.Remove(temporary))
-	}
-	return nil
+	return textfile.Write(path, append(text, '\n'))
 }
 
 func (s skip) isOlderThan(path string) bool {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"

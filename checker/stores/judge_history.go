@@ -151,7 +151,7 @@ func (j *Judge) Report(h *history.History, of Judgement) checker.Report {
 	r := checker.Report{
 		Schema: checker.Schema, Store: h.Store, Scenario: h.Scenario, Seed: h.Seed,
 		Verdict: of.Verdict, Limit: of.Limit, Counts: of.Counts, Effects: of.Effects,
-		Facts: h.Contract.Facts(), Reached: map[string]int{}, Waivers: checker.WaiversOf(h.Contract),
+		Facts: history.FactsOf(h.Contract), Reached: map[string]int{}, Waivers: checker.WaiversOf(h.Contract),
 	}
 	for _, name := range of.Situations.Names() {
 		r.Reached[name] = 1

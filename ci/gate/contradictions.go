@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/textfile"
 )
@@ -32,7 +31,7 @@ func contradictions(in *input) []input {
 	}
 	for _, f := range []struct{ name, reported string }{{planFile, r.Plan}, {historyFile, r.History}} {
 		path := filepath.Join(dir, f.name)
-		text, err := inputfile.ReadText(path)
+		text, err := textfile.ReadText(path)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && in.err == nil && slices.Equal(content(text), content(f.reported)) {
 			continue // a report may also be read alone
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios"
 )
 
@@ -75,7 +76,7 @@ func TestContractOfStoreBreaksPromise(t *testing.T) {
 		{waiver(model.AttemptsCountClaims), ""},
 	} {
 		r := passed("shop")
-		r.Facts = c.contract.Facts()
+		r.Facts = history.FactsOf(c.contract)
 		for _, a := range c.contract.Accepted {
 			r.Accepted = append(r.Accepted, checker.AcceptedRisk{Acceptance: a})
 		}
@@ -99,7 +100,7 @@ func TestEachNamedRiskBreaksSomePromise(t *testing.T) {
 // A crash that loses a record makes the work run again. It loses an effect only if the store has committed that.
 func TestLostRecordIsNoLostEffect(t *testing.T) {
 	r := ordinaryStore()
-	r.Facts = model.Contract{LosesOnCrash: true}.Facts()
+	r.Facts = history.FactsOf(model.Contract{LosesOnCrash: true})
 	if got := brokenPromises(r); strings.Contains(got, "NoLostEffect") || !strings.Contains(got, "DoneStaysDone") {
 		t.Errorf("a store that commits no effect breaks %q", got)
 	}

@@ -42,6 +42,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/effectonce/effectonce/model/textfile"
 )
 
@@ -100,11 +102,7 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 // isTerminal is false in CI, where a runner may record its log through a terminal.
 func isTerminal(w io.Writer) bool {
 	file, isFile := w.(*os.File)
-	if !isFile || os.Getenv("CI") != "" {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	return isFile && os.Getenv("CI") == "" && term.IsTerminal(int(file.Fd()))
 }
 
 func complain(stderr io.Writer, err error) {

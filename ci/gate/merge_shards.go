@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // hashesFile is beside the report of a shard, and tells its plans apart from those of other shards.
@@ -105,7 +105,7 @@ func readHashes(path string, r *checker.Report) error {
 	if r.Shard == "" || r.Counts.Distinct == 0 || r.Verdict != checker.Pass && !r.OnlyMissed {
 		return nil
 	}
-	text, err := inputfile.Read(filepath.Join(filepath.Dir(path), hashesFile))
+	text, err := textfile.Read(filepath.Join(filepath.Dir(path), hashesFile))
 	if err == nil {
 		r.PlanHashes, err = checker.ParseHashes(text)
 	}

@@ -12,7 +12,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model/textfile"
 )
 
@@ -30,7 +29,7 @@ import (
 
 // readPolicyFile reads the rules of a file. today is for the end dates of waivers.
 func readPolicyFile(path string, today time.Time) (*policy, error) {
-	text, err := inputfile.Read(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("-policy %s: %w", path, withoutPath(err))
 	}
@@ -41,7 +40,7 @@ func parsePolicy(path, text string, today time.Time) (*policy, error) {
 	p := &policy{complete: true, forbidsSkips: true, lines: map[string]string{}}
 	var rules []string // of the lines so far
 	number := 0
-	for line := range strings.Lines(textfile.Decode(text)) {
+	for line := range textfile.Split(text) {
 		number++
 		line = strings.TrimSpace(strings.ReplaceAll(line, "\t", " "))
 		if line == "" || strings.HasPrefix(line, "#") {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 )
 
 // ordinaryStore has passed, and commits no effect.
@@ -62,7 +63,7 @@ func TestEachExcusingFactCanBeForbidden(t *testing.T) {
 	}
 	for fact, contract := range contracts {
 		r := passed("shop")
-		r.Facts = contract.Facts()
+		r.Facts = history.FactsOf(contract)
 		for rule := range contracts {
 			if got := isForbidden(t, r, rule); got != (rule == fact) {
 				t.Errorf("-forbid-risk %s fails a store with %s: %t", rule, fact, got)

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // reportFile is the name of the reports in a folder. A report given by its own path can have any name.
@@ -118,7 +118,7 @@ func addFolder(dir string, add func(input)) {
 }
 
 func load(path string) (checker.Report, error) {
-	text, err := inputfile.ReadText(path)
+	text, err := textfile.ReadText(path)
 	if err != nil {
 		return checker.Report{}, withoutPath(err)
 	}
@@ -133,7 +133,7 @@ func runningPlans(dir string) []string {
 		if !strings.HasPrefix(e.Name(), "running-plan-") {
 			continue
 		}
-		if text, err := inputfile.ReadText(filepath.Join(dir, e.Name())); err == nil {
+		if text, err := textfile.ReadText(filepath.Join(dir, e.Name())); err == nil {
 			plans = append(plans, strings.TrimSpace(text))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 const skipFormat = "effectonce skip 1"
@@ -102,7 +102,7 @@ func resolve(path string) string {
 }
 
 func loadSkip(path string) (skip, error) {
-	text, err := inputfile.ReadText(path)
+	text, err := textfile.ReadText(path)
 	if err != nil {
 		return skip{}, withoutPath(err)
 	}

@@ -17,7 +17,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/checker/judge"
 	"github.com/effectonce/effectonce/model/textfile"
 )
@@ -51,7 +50,7 @@ func run(paths []string, stdout, stderr io.Writer) (code int) {
 
 // judgeFile prints the verdict on one file. An error names the line that is wrong, and says what to do.
 func judgeFile(path string, to io.Writer) (checker.Verdict, error) {
-	text, err := inputfile.ReadText(path)
+	text, err := textfile.ReadText(path)
 	if err != nil {
 		var at *fs.PathError
 		if errors.As(err, &at) {

@@ -106,7 +106,7 @@ func (p *parser) contract() error {
 			return fmt.Errorf("the fact %s is given twice", name)
 		}
 		seen = append(seen, name)
-		if err := p.h.Contract.SetFact(name, value); err != nil {
+		if err := parseContractField(&p.h.Contract, name, value); err != nil {
 			return err
 		}
 	}

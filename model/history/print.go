@@ -200,7 +200,7 @@ func (p *printer) record(a *Answer) {
 
 func printContractFields(c model.Contract) string {
 	var b strings.Builder
-	for _, f := range c.Facts() {
+	for _, f := range FactsOf(c) {
 		b.WriteString(" " + f)
 	}
 	return b.String()

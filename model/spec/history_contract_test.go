@@ -46,12 +46,12 @@ func TestContractFieldsSurviveTheText(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			roundTrip(t, &history.History{Contract: c})
-			if f := c.Facts(); len(f) != 1 || !strings.HasPrefix(f[0], name+"=") {
+			if f := history.FactsOf(c); len(f) != 1 || !strings.HasPrefix(f[0], name+"=") {
 				t.Errorf("facts %q, want %s alone", f, name)
 			}
 		})
 	}
-	if f := (model.Contract{}).Facts(); len(f) != 0 {
+	if f := history.FactsOf(model.Contract{}); len(f) != 0 {
 		t.Errorf("the zero contract prints facts: %q", f)
 	}
 	roundTrip(t, &history.History{Contract: model.Contract{Accepted: []model.Acceptance{{Risk: model.LateWorker, Reason: "a \"b\"\nc"}}}})

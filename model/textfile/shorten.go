@@ -32,16 +32,17 @@ func Shorten(err error) error {
 	whole := err.Error()
 	var lines strings.Builder
 	for line := range strings.Lines(whole) {
-		lines.WriteString(withoutMiddle(line, maxLineLength, keptOfLine))
+		lines.WriteString(WithoutMiddle(line, maxLineLength, keptOfLine))
 	}
-	text := withoutMiddle(lines.String(), maxErrorLength, keptOfError)
+	text := WithoutMiddle(lines.String(), maxErrorLength, keptOfError)
 	if text == whole {
 		return err
 	}
 	return &shortened{text, err}
 }
 
-func withoutMiddle(text string, longest, kept int) string {
+// WithoutMiddle keeps so many bytes at each end of a text that has more than longest. It splits no letter.
+func WithoutMiddle(text string, longest, kept int) string {
 	if len(text) <= longest {
 		return text
 	}

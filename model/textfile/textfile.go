@@ -9,31 +9,21 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode returns the text in UTF-8, without a byte order mark and with "\n" as its line end. It recognizes UTF-16 by its byte
-// order mark, or by an ASCII character at its start.
+// Decode returns the text in UTF-8 and without a byte order mark. A text without that mark stays as it is.
 func Decode(text string) string {
-	switch {
-	case len(text) < 2:
-	case text[:2] == "\xff\xfe", text[0] != 0 && text[1] == 0:
-		text = fromUTF16(text, 1, 0)
-	case text[:2] == "\xfe\xff", text[0] == 0 && text[1] != 0:
-		text = fromUTF16(text, 0, 1)
-	}
-	text = strings.TrimLeft(text, "\ufeff")
-	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+	decoded, _, _ := transform.String(encoding.BOMOverride(transform.Nop), text) // it replaces what is invalid, and never fails
+	return decoded
 }
 
-// fromUTF16 takes the positions of the high and the low byte in a code unit.
-func fromUTF16(text string, high, low int) string {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = uint16(text[2*i+high])<<8 | uint16(text[2*i+low])
-	}
-	return string(utf16.Decode(units)) + text[2*len(units):] // a shell may have appended a one-byte newline
+// Split decodes a text and yields its lines, whatever their ends are.
+func Split(text string) iter.Seq[string] {
+	return strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(Decode(text)))
 }
 
 // Lines decodes a text and yields its lines with their numbers, from 1. It drops blank lines and comments, and leaves one
@@ -41,7 +31,7 @@ func fromUTF16(text string, high, low int) string {
 func Lines(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		number := 0
-		for line := range strings.Lines(Decode(text)) {
+		for line := range Split(text) {
 			number++
 			line = tidy(line)
 			if line == "" {

@@ -3,6 +3,7 @@ package textfile_test
 import (
 	"encoding/binary"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,17 +24,22 @@ func TestEncodingsAndLineEnds(t *testing.T) {
 	const clean = "key \"Müller 😀\"\nend\n"
 	windows := strings.ReplaceAll(clean, "\n", "\r\n")
 	for name, text := range map[string]string{
-		"clean":                clean,
-		"CR":                   strings.ReplaceAll(clean, "\n", "\r"),
-		"BOM and CRLF":         "\ufeff" + windows,
-		"UTF-16LE":             inUTF16(binary.LittleEndian, "\ufeff"+windows),
-		"UTF-16BE":             inUTF16(binary.BigEndian, "\ufeff"+clean),
-		"UTF-16LE without BOM": inUTF16(binary.LittleEndian, clean),
-		"UTF-16BE without BOM": inUTF16(binary.BigEndian, clean),
+		"clean":        clean,
+		"CR":           strings.ReplaceAll(clean, "\n", "\r"),
+		"BOM and CRLF": "\ufeff" + windows,
+		"UTF-16LE":     inUTF16(binary.LittleEndian, "\ufeff"+windows),
+		"UTF-16BE":     inUTF16(binary.BigEndian, "\ufeff"+clean),
 	} {
-		if got := textfile.Decode(text); got != clean {
+		if got := strings.Join(slices.Collect(textfile.Split(text)), ""); got != clean {
 			t.Errorf("%s: got %q", name, got)
 		}
+	}
+}
+
+func TestDecodeKeepsCarriageReturns(t *testing.T) {
+	const statement = "INSERT INTO notes VALUES ('a\r\nb\rc');\r\n"
+	if got := textfile.Decode("\ufeff" + statement); got != statement {
+		t.Errorf("got %q", got)
 	}
 }
 

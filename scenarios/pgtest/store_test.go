@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
 	"github.com/effectonce/effectonce/scenarios/pgtest"
@@ -59,7 +60,7 @@ func TestStoreThatCommitsEffects(t *testing.T) {
 	db := pgtest.Database[*sql.DB](t, storeTables)
 	right := db.Store(committing("token = $2"))
 	if c := right.Contract; c.Clock != model.CallerClock || !c.RefusesRepeat || !c.NoRecord || right.Effects == nil {
-		t.Errorf("the facts are %q, and effects are counted: %v", c.Facts(), right.Effects != nil)
+		t.Errorf("the facts are %q, and effects are counted: %v", history.FactsOf(c), right.Effects != nil)
 	}
 	for id, accepted := range map[string]bool{"é ": true, "\x00": false, "\xff": false, strings.Repeat("x", 93): true, strings.Repeat("x", 94): false} {
 		if err := right.Contract.AcceptsKey("orders", id); (err == nil) != accepted {

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path"
-	"path/filepath"
 
 	"github.com/containerd/errdefs"
-	"github.com/magiconair/properties"
 	"github.com/moby/moby/api/pkg/authconfig"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
@@ -23,22 +20,9 @@ const prefixVariable = servers.MirrorVariable
 // takeOverMirror returns the prefix and hides it from testcontainers. Otherwise testcontainers would add the prefix to
 // the name of the chosen image, and pull the result even if pulls are forbidden.
 func takeOverMirror() servers.Mirror {
-	prefix := cmp.Or(os.Getenv(prefixVariable), prefixProperty())
+	mirror := servers.ConfiguredMirror()
 	os.Setenv(prefixVariable, ".") // an empty value would not override the property, and path.Join drops the dot
-	return servers.Mirror(prefix)
-}
-
-// prefixProperty ignores a file that cannot be read, as testcontainers does.
-func prefixProperty() string {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return ""
-	}
-	file, err := properties.LoadFile(filepath.Join(home, ".testcontainers.properties"), properties.UTF8)
-	if err != nil {
-		return ""
-	}
-	return file.GetString(servers.MirrorProperty, "")
+	return mirror
 }
 
 // chooseImage runs the search of the arguments on this engine.

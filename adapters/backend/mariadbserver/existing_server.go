@@ -57,7 +57,7 @@ func parseDSN(driver, dsn string) (mariaDBConfig, error) {
 	if slices.Contains(sql.Drivers(), driver) {
 		db, err := sql.Open(driver, dsn)
 		if err != nil {
-			return mariaDBConfig{}, unreadable(connstring.Cause(dsn, err))
+			return mariaDBConfig{}, unreadable("a parameter is invalid")
 		}
 		_ = db.Close() // it has no connection yet
 	}

@@ -19,8 +19,8 @@ import (
 func parseDSN(dsn string) (*pgx.ConnConfig, error) {
 	pool, err := pgxpool.ParseConfig(dsn) // pgx alone would send pool_max_conns to the server
 	if err != nil {
-		return nil, fmt.Errorf("pgx cannot read %s (its value is hidden: it may hold a password): %s; "+
-			"write postgres://user:password@host:port/database", server.EnvPostgresDSN, connstring.Cause(dsn, err))
+		return nil, fmt.Errorf("pgx cannot read %s (its error is hidden: it may quote a password); "+
+			"write postgres://user:password@host:port/database, and check each parameter", server.EnvPostgresDSN)
 	}
 	cfg := pool.ConnConfig
 	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec // works behind a pooler, too

@@ -8,27 +8,27 @@ import (
 	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 )
 
-var causes = map[string]string{
-	"db:5432":                               "only host:port",
-	"postgres://u:pw@db/x?sslmode=on":       "invalid sslmode",
-	"postgres://u:pw@db:x/x":                "invalid port",
-	"postgres://u:pw%@db/x":                 "%25",
-	"postgres://u:pw@db/x?pool_max_conns=0": "pool_max_conns",
-	"host=db password='pw":                  "quote is not closed",
-	"host=db password=pw more":              "space",
-	"jdbc:postgresql://db/x":                "JDBC",
+var invalid = []string{
+	"db:5432",
+	"postgres://u:pw@db/x?sslmode=on",
+	"postgres://u:pw@db:x/x",
+	"postgres://u:pw%@db/x",
+	"postgres://u:pw@db/x?pool_max_conns=0",
+	"host=db password='pw",
+	"host=db password=pw more",
+	"jdbc:postgresql://db/x",
 }
 
-func TestErrorNamesCause(t *testing.T) {
-	for dsn, want := range causes {
-		if _, err := parseDSN(dsn); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %s", dsn, err, want)
+func TestErrorShowsRightForm(t *testing.T) {
+	for _, dsn := range invalid {
+		if _, err := parseDSN(dsn); err == nil || !strings.Contains(err.Error(), "write postgres://user:password@") {
+			t.Errorf("%s: got %v", dsn, err)
 		}
 	}
 }
 
 func FuzzErrorHidesPassword(f *testing.F) {
-	for dsn := range causes {
+	for _, dsn := range invalid {
 		before, after, _ := strings.Cut(dsn, "pw")
 		f.Add(before, after)
 	}

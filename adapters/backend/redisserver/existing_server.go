@@ -16,8 +16,8 @@ func parseURL(rawURL string) (*redis.Options, error) {
 	}
 	opts, err := redis.ParseURL(rawURL)
 	if err != nil {
-		return nil, fmt.Errorf("go-redis cannot read %s (its value is hidden: it may hold a password): %s; "+
-			"write redis://:password@host:port/0", server.EnvRedisURL, connstring.Cause(rawURL, err))
+		return nil, fmt.Errorf("go-redis cannot read %s (its error is hidden: it may quote a password); "+
+			"write redis://:password@host:port/0, and check each parameter", server.EnvRedisURL)
 	}
 	if opts.Network == "unix" {
 		return nil, fmt.Errorf("%s names a Unix socket; the fault proxy needs a TCP address", server.EnvRedisURL)

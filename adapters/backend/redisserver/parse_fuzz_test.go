@@ -8,23 +8,23 @@ import (
 	_ "github.com/effectonce/effectonce/ci/testlevel" // a missing server skips the test
 )
 
-var causes = map[string]string{
-	"redis://:pw x@db":      "%20",
-	"redis://:pw@db/x":      "database number",
-	"redis://:pw@db?pool=1": "parameter",
-	"http://:pw@db":         "scheme",
+var invalid = []string{
+	"redis://:pw x@db",
+	"redis://:pw@db/x",
+	"redis://:pw@db?pool=1",
+	"http://:pw@db",
 }
 
-func TestErrorNamesCause(t *testing.T) {
-	for dsn, want := range causes {
-		if _, err := parseURL(dsn); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %s", dsn, err, want)
+func TestErrorShowsRightForm(t *testing.T) {
+	for _, dsn := range invalid {
+		if _, err := parseURL(dsn); err == nil || !strings.Contains(err.Error(), "write redis://:password@") {
+			t.Errorf("%s: got %v", dsn, err)
 		}
 	}
 }
 
 func FuzzErrorHidesPassword(f *testing.F) {
-	for dsn := range causes {
+	for _, dsn := range invalid {
 		before, after, _ := strings.Cut(dsn, "pw")
 		f.Add(before, after)
 	}

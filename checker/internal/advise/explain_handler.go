@@ -8,7 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 

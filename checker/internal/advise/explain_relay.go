@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/effectonce/effectonce/checker/internal/deliveries"
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 

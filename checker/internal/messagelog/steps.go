@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/effectonce/effectonce/checker/internal/wording"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/sqltext"

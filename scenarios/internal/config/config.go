@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/checker/inputfile"
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/runfolder"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -221,7 +221,7 @@ func (c *Config) PlanText() (string, error) {
 	if strings.Contains(c.Plan, plan.Header) {
 		return c.Plan, nil
 	}
-	text, err := inputfile.ReadText(c.Plan)
+	text, err := textfile.ReadText(c.Plan)
 	if err != nil {
 		return "", fmt.Errorf("scenarios: EFFECTONCE_PLAN is neither a plan nor a readable file: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -77,14 +78,14 @@ func (p *plot) head(store string, messages int, seed uint64) {
 	p.add(`<title>%s</title>`, escaped(title))
 	p.add(`<rect width="%d" height="%d" fill="#fff"/>`, pictureWidth, pictureHeight)
 	p.add(`<text x="%d" y="28" font-size="17">%s</text>`, plotLeft, escaped(title))
-	p.add(`<text x="%d" y="48" fill="#555">%s messages for each point, %s of deliveries crash, seed %d</text>`, plotLeft, thousands(messages), percent(rateOfCrashes), seed)
+	p.add(`<text x="%d" y="48" fill="#555">%s messages for each point, %s of deliveries crash, seed %d</text>`, plotLeft, wording.Grouped(messages), percent(rateOfCrashes), seed)
 }
 
 func (p *plot) axes() {
 	for n := 0.0; n <= p.highest; n += 1000 {
 		y := p.y(n)
 		p.add(`<path d="M%d %.1fH%d" stroke="#ddd"/>`, plotLeft, y, plotRight)
-		p.text(plotLeft-8, y+4, "end", thousands(int(n)))
+		p.text(plotLeft-8, y+4, "end", wording.Grouped(int(n)))
 	}
 	for i := range 5 {
 		rate := p.furthest * float64(i) / 4
@@ -93,7 +94,7 @@ func (p *plot) axes() {
 	}
 	p.add(`<path d="M%d %dV%dH%d" fill="none" stroke="#333"/>`, plotLeft, plotTop, plotBottom, plotRight)
 	p.text((plotLeft+plotRight)/2, plotBottom+46, "middle", "acknowledgements lost")
-	p.add(`<text transform="translate(20 %d) rotate(-90)" text-anchor="middle">duplicates for %s messages</text>`, (plotTop+plotBottom)/2, thousands(chartMessages))
+	p.add(`<text transform="translate(20 %d) rotate(-90)" text-anchor="middle">duplicates for %s messages</text>`, (plotTop+plotBottom)/2, wording.Grouped(chartMessages))
 }
 
 func (p *plot) legend() {

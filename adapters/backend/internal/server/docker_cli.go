@@ -23,8 +23,8 @@ type dockerCLI struct{ steps *progress }
 
 // cliMatchesTestcontainers reports whether the docker command works, with the engine, the mirror and the logins that
 // testcontainers would use.
-func cliMatchesTestcontainers(ctx context.Context, p properties) bool {
-	if len(p.hosts()) > 0 || p.needsParser() {
+func cliMatchesTestcontainers(ctx context.Context, settings dockerSettings) bool {
+	if len(settings.hosts) > 0 {
 		return false
 	}
 	if os.Getenv("DOCKER_AUTH_CONFIG") != "" {

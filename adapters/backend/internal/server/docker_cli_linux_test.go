@@ -15,7 +15,7 @@ func TestCommandWithoutContextPullsNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Setenv("PATH", folder)
-		var none properties
+		var none dockerSettings
 		if got := cliMatchesTestcontainers(t.Context(), none); got != want {
 			t.Errorf("with the host %q, the kit uses the command: %v", host, got)
 		}

@@ -133,11 +133,11 @@ func isPostgresVariable(entry string) bool { return strings.HasPrefix(entry, "PG
 func prepareImage(ctx context.Context, o Options, name, kit string, steps *progress) (ImageSearch, error) {
 	search := o.images(name)
 	search.MayPull = mayPull(o, kit)
-	settings := readProperties()
+	settings := readDockerSettings()
 	if !cliMatchesTestcontainers(ctx, settings) {
 		return search, nil
 	}
-	search.Mirror = settings.mirror()
+	search.Mirror = settings.mirror
 	image, whyMissing, err := search.Choose(ctx, dockerCLI{steps})
 	if err != nil {
 		return ImageSearch{}, &containerError{name, err}

@@ -40,7 +40,7 @@ func engineHosts() []string {
 	if folder := os.Getenv("XDG_RUNTIME_DIR"); folder != "" {
 		hosts = append(hosts, "unix://"+filepath.Join(folder, "docker.sock"))
 	}
-	return append(hosts, readProperties().hosts()...)
+	return append(hosts, readDockerSettings().hosts...)
 }
 
 func acceptsConnection(ctx context.Context, host string) bool {

@@ -4,47 +4,31 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
+
+	"github.com/magiconair/properties"
 )
 
-// properties is the text of ~/.testcontainers.properties. This package reads only plain lines, because the library that
-// parses the whole format would enter the go.sum of each user.
-type properties string
+// dockerSettings are those of testcontainers that choose an engine or an image.
+type dockerSettings struct {
+	hosts  []string
+	mirror Mirror
+}
 
-func readProperties() properties {
-	home, err := os.UserHomeDir()
+// readDockerSettings ignores a missing or invalid ~/.testcontainers.properties, as testcontainers does.
+func readDockerSettings() (s dockerSettings) {
+	home, _ := os.UserHomeDir() // without one, the file is missing
+	file, err := properties.LoadFile(filepath.Join(home, ".testcontainers.properties"), properties.UTF8)
 	if err != nil {
-		return ""
+		file = properties.NewProperties()
 	}
-	text, _ := os.ReadFile(filepath.Join(home, ".testcontainers.properties")) // the file is optional
-	return properties(text)
-}
-
-// needsParser reports whether the file has a ${reference}, a Unicode escape or a continued line.
-func (p properties) needsParser() bool {
-	return regexp.MustCompile(`\$\{|\\[u\r\n]`).MatchString(string(p))
-}
-
-// get returns the last value of a key, or "".
-func (p properties) get(key string) (value string) {
-	line := regexp.MustCompile(`(?m)^\s*` + regexp.QuoteMeta(key) + `[ \t=:]+(\S*)`)
-	for _, match := range line.FindAllStringSubmatch(string(p), -1) {
-		value = strings.ReplaceAll(match[1], `\`, "") // Java writes tcp\://
-	}
-	return value
-}
-
-// hosts lists the engines that the file names.
-func (p properties) hosts() (hosts []string) {
 	for _, key := range []string{"tc.host", "docker.host"} {
-		if host := p.get(key); host != "" {
-			hosts = append(hosts, host)
+		if host := file.GetString(key, ""); host != "" {
+			s.hosts = append(s.hosts, host)
 		}
 	}
-	return hosts
+	s.mirror = Mirror(cmp.Or(os.Getenv(MirrorVariable), file.GetString(MirrorProperty, "")))
+	return s
 }
 
-func (p properties) mirror() Mirror {
-	return Mirror(cmp.Or(os.Getenv(MirrorVariable), p.get(MirrorProperty)))
-}
+// ConfiguredMirror returns the mirror from which testcontainers pulls.
+func ConfiguredMirror() Mirror { return readDockerSettings().mirror }

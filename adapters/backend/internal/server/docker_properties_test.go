@@ -1,33 +1,24 @@
 package server
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
 
-func TestMirrorIsReadFromProperties(t *testing.T) {
+func TestPropertiesNameMirrorAndEngine(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("HOME", home)
 	t.Setenv(MirrorVariable, "")
-	for text, want := range map[properties]Mirror{
-		"hub.image.name.prefix=mirror/":                      "mirror/",
-		"a=b\r\n  hub.image.name.prefix : mirror\\:5000\r\n": "mirror:5000",
-		"hub.image.name.prefix mirror":                       "mirror",
-		"hub.image.name.prefix=a\nhub.image.name.prefix=b":   "b",
-		"hub.image.name.prefix=\na=b":                        "",
-		"#hub.image.name.prefix=mirror":                      "",
-		"hub.image.name.prefixes=mirror":                     "",
-	} {
-		if got := text.mirror(); got != want || text.needsParser() {
-			t.Errorf("%q: got %q, want %q from a plain line", text, got, want)
-		}
+	const text = "hub.image.name.prefix : mirror\\:5000\r\ntc.host=unix:///absent\r\n"
+	if err := os.WriteFile(filepath.Join(home, ".testcontainers.properties"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
-}
-
-func TestSomePropertiesLeaveTheImageToTestcontainers(t *testing.T) {
-	for _, text := range []properties{
-		"tc.host=unix:///absent",
-		"docker.host=unix:///absent",
-		"hub.image.name.prefix=${MIRROR}",
-		"hub.image.name.prefix=\\\n  mirror",
-	} {
-		if cliMatchesTestcontainers(t.Context(), text) {
-			t.Errorf("%q: the docker command would choose the image", text)
-		}
+	settings := readDockerSettings()
+	if settings.mirror != "mirror:5000" {
+		t.Errorf("the mirror is %q", settings.mirror)
+	}
+	if cliMatchesTestcontainers(t.Context(), settings) {
+		t.Error("the docker command would choose the image, although testcontainers has another engine")
 	}
 }

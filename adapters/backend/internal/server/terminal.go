@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"sync"
+
+	"golang.org/x/term"
 )
 
 // show prints a line while the test runs. Without -v, go test hides the output of a package that passes or skips, so the line
@@ -15,8 +17,8 @@ func show(line string) {
 	if verbose := flag.Lookup("test.v"); verbose == nil || verbose.Value.String() != "false" {
 		return // not a test, or a verbose one
 	}
-	if out, err := os.Stderr.Stat(); err == nil && out.Mode()&os.ModeCharDevice != 0 {
-		return // stderr is the terminal
+	if term.IsTerminal(int(os.Stderr.Fd())) {
+		return
 	}
 	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
 		fmt.Fprintln(terminal, line)

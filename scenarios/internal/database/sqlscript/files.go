@@ -14,7 +14,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -212,7 +211,7 @@ func readAll(fsys fs.FS, names []string) (files []File, err error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, File{name, textfile.Decode(text)})
+		files = append(files, File{name, decode(text)})
 	}
 	return files, nil
 }

@@ -139,15 +139,17 @@ func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" 
 
 // takeRows reads the data of a COPY. It begins at the end of the statement's line.
 func (s *splitter) takeRows() string {
-	const end = "\n\\."
-	n := strings.Index(s.rest, end+"\n")
-	switch {
-	case n < 0 && strings.HasSuffix(s.rest, end):
-		n = len(s.rest) - len(end)
-	case n < 0:
-		return strings.TrimPrefix(s.take(len(s.rest)), "\n")
+	rest := strings.TrimPrefix(s.rest, "\n")
+	s.take(len(s.rest) - len(rest))
+	length := 0
+	for line := range strings.Lines(rest) {
+		if strings.TrimRight(line, "\r\n") == `\.` {
+			s.take(length + len(`\.`))
+			return rest[:length]
+		}
+		length += len(line)
 	}
-	return s.take(n + len(end))[1 : n+1]
+	return s.take(length)
 }
 
 // nesting returns 1 if t opens a construct inside which a semicolon does not end the statement, and -1 if t closes one.

@@ -13,6 +13,8 @@ var scripts = []struct {
 	text, want string
 }{
 	{Postgres, "\ufeff-- it's\r\na;;\r\nb -- end", "2:a|3:b"},
+	{Postgres, "-- it's\ra;\rb", "2:a|3:b"},
+	{Postgres, "a 'x\r\ny';\r\nCOPY t FROM stdin;\r\n1\r\n\\.\r\nb", "1:a 'x\r\ny'|3:COPY t FROM stdin1\r\n|6:b"},
 	{Postgres, `a '\'; b E'\';' ";"; /*/ /* ; */ ; */ c`, `1:a '\'|1:b E'\';' ";"|1:c`},
 	{Postgres, "DO $x$ $$; $x$; a$b$ $1; c", "1:DO $x$ $$; $x$|1:a$b$ $1|1:c"},
 	{Postgres, "CREATE f() BEGIN ATOMIC CASE END; b; END; CREATE RULE (a; b); END", "1:CREATE f() BEGIN ATOMIC CASE END; b; END|1:CREATE RULE (a; b)|1:END"},

@@ -51,9 +51,18 @@ func sectionMarks(text string) (upMark, downMark *regexp.Regexp) {
 	return regexp.MustCompile("(?i)" + up), regexp.MustCompile("(?i)" + down)
 }
 
+// decode keeps a carriage return, which may be a part of a literal. Only in a script without any line feed is it the end of a line.
+func decode(script string) string {
+	script = textfile.Decode(script)
+	if strings.Contains(script, "\n") {
+		return script
+	}
+	return strings.ReplaceAll(script, "\r", "\n")
+}
+
 // upOnly decodes a script and empties the lines of its Down sections. The other lines keep their numbers.
 func upOnly(text string) string {
-	text = textfile.Decode(text)
+	text = decode(text)
 	upMark, downMark := sectionMarks(text)
 	var kept strings.Builder
 	done := 0 // the end of the text that kept covers

@@ -8,10 +8,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 // This file tells the user's code from the rest by where a file lies, so it knows no driver and no ORM by name.
@@ -79,15 +80,21 @@ func findLayout() (l layout) {
 
 // replacedByFolders reads go.mod, because a test binary does not list its modules.
 func replacedByFolders(module string) map[string]string {
-	directive := regexp.MustCompile(`(?m)^\s*(?:replace\s+)?(\S+)(?:\s+v\S+)?\s+=>\s+(?:"([./][^"]*)"|([./]\S*))`)
 	text, _ := os.ReadFile(filepath.Join(module, "go.mod")) // without it, nothing is known to be replaced
+	file, err := modfile.Parse("go.mod", text, nil)
+	if err != nil {
+		return nil
+	}
 	folders := map[string]string{}
-	for _, found := range directive.FindAllStringSubmatch(string(text), -1) {
-		folder := found[2] + found[3]
+	for _, directive := range file.Replace {
+		folder := directive.New.Path
+		if !modfile.IsDirectoryPath(folder) {
+			continue
+		}
 		if !filepath.IsAbs(folder) {
 			folder = filepath.Join(module, folder)
 		}
-		folders[found[1]] = folder
+		folders[directive.Old.Path] = folder
 	}
 	return folders
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/testrun"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // Folder is the folder of one run. A nil Folder takes everything and writes nothing.
@@ -66,12 +67,7 @@ func temporaryPrefix(importPath, test string) string {
 
 // Write writes a file that is complete or absent, whenever the process ends.
 func (f *Folder) Write(name string, text []byte) error {
-	path := filepath.Join(f.Path, name)
-	err := os.WriteFile(path+".new", text, 0o644)
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
+	if err := textfile.Write(filepath.Join(f.Path, name), text); err != nil {
 		return fmt.Errorf("scenarios: write the report: %w", err)
 	}
 	f.link()

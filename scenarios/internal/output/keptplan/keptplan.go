@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/adapters/testrun"
-	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -53,7 +53,7 @@ func Read(test string) ([]File, error) {
 			continue
 		}
 		path := filepath.Join(dir, e.Name())
-		text, err := inputfile.ReadText(path)
+		text, err := textfile.ReadText(path)
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: read the kept plan %s: %w", path, err)
 		}

@@ -2,12 +2,12 @@ package keptplan
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/effectonce/effectonce/model"
+	"github.com/effectonce/effectonce/model/textfile"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
@@ -29,22 +29,5 @@ func Write(test string, violated model.InvariantID, text, showed string) (path s
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	return path, writeWhole(path, "# "+secrets.Hide(showed)+"\n"+text)
-}
-
-// writeWhole writes a file that is complete or absent, because the same test may run several times at once.
-func writeWhole(path, text string) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "new-*")
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(text)
-	err = errors.Join(err, file.Chmod(0o644), file.Close())
-	if err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(file.Name())
-	}
-	return err
+	return path, textfile.Write(path, []byte("# "+secrets.Hide(showed)+"\n"+text))
 }

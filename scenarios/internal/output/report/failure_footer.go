@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
@@ -63,7 +64,7 @@ func countOfFindings(r *checker.Report) string {
 			own = f.Number
 		}
 	}
-	count := counted(confirmed, "finding")
+	count := wording.Counted(confirmed, "finding")
 	if all > confirmed {
 		count += fmt.Sprintf(" and %d not confirmed", all-confirmed)
 	}

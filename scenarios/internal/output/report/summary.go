@@ -3,11 +3,10 @@ package report
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -18,31 +17,24 @@ func Summary(r *checker.Report) string {
 	if r.OfHandler() {
 		summarize = summaryOfHandler
 	}
-	var lines []string
-	for i, line := range summarize(r) {
-		line = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
-		if i > 0 && r.OfHandler() {                // scripts read the first line, and a store's lines are short
-			lines = append(lines, wrapped(line)...)
-		} else {
-			lines = append(lines, line)
-		}
+	lines := summarize(r)
+	for i, line := range lines {
+		lines[i] = strings.ReplaceAll(line, "\n", " ") // a doubt can quote an error
 	}
 	return strings.Join(lines, "\n  ") + "\n"
 }
 
-// wrapped breaks a line at its spaces, so that it fits 100 columns after the indentation of go test and of the summary.
-func wrapped(line string) (lines []string) {
-	const width, hanging = 90, "    "
-	for utf8.RuneCountInString(line) > width {
-		fits := string([]rune(line)[:width+1])
-		space := strings.LastIndex(fits, " ")
-		if space < len(hanging) {
-			break // a link
+// wrapped breaks each text, so that it fits 100 columns after the indentation of go test and of the summary.
+func wrapped(texts ...[]string) (lines []string) {
+	const width, hanging = 86, "    "
+	for _, text := range slices.Concat(texts...) {
+		indent := ""
+		for _, line := range wording.Wrap(text, width) {
+			lines = append(lines, indent+line)
+			indent = hanging
 		}
-		lines = append(lines, line[:space])
-		line = hanging + line[space+1:]
 	}
-	return append(lines, line)
+	return lines
 }
 
 func summaryOfHandler(r *checker.Report) []string {
@@ -50,16 +42,12 @@ func summaryOfHandler(r *checker.Report) []string {
 	if r.Scenario == string(plan.Relay) {
 		noun = "event"
 	}
-	amounts := counted(r.Counts.Keys, noun) + ", " + counted(r.Counts.Faults, "fault")
+	amounts := wording.Counted(r.Counts.Keys, noun) + ", " + wording.Counted(r.Counts.Faults, "fault")
 	return slices.Concat(
 		[]string{fmt.Sprintf("%s; %s, seed %d%s", verdict(r), amounts, r.Seed, replays(r))},
-		whyPartial(r),
-		sentences([]string{r.Outcome()}),
+		wrapped(whyPartial(r), sentences([]string{r.Outcome()})),
 		r.Table.Lines(),
-		caveats(r),
-		allowed(r),
-		worthAdding(r),
-		labelled("not tried: ", notTried(r, nil)),
+		wrapped(caveats(r), allowed(r), worthAdding(r), labelled("not tried: ", notTried(r, nil))),
 	)
 }
 
@@ -173,20 +161,4 @@ func notTried(r *checker.Report, names []string) (lines []string) {
 		return append(lines, summary+"; "+fileURL(path))
 	}
 	return append(lines, summary+"; EFFECTONCE_OUT=folder writes the report")
-}
-
-// counted writes a number with its noun, such as "1 plan" or "1,200 plans".
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return grouped(n) + " " + noun + "s"
-}
-
-// grouped writes 11870 as 11,870.
-func grouped(n int) string {
-	if n < 1000 {
-		return strconv.Itoa(n)
-	}
-	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -16,10 +17,10 @@ func summaryOfStore(r *checker.Report) []string {
 	for _, cell := range r.Matrix {
 		chaos.Add(cell)
 	}
-	amounts := counted(r.Counts.Plans, "plan") + ", " + counted(r.Counts.Faults, "fault")
+	amounts := wording.Counted(r.Counts.Plans, "plan") + ", " + wording.Counted(r.Counts.Faults, "fault")
 	proved := r.EffectCount()
 	if chaos.Messages > 0 && proved != nil {
-		amounts = counted(chaos.Messages, "message") + ", " + counted(r.Counts.ChaosFaults, "fault")
+		amounts = wording.Counted(chaos.Messages, "message") + ", " + wording.Counted(r.Counts.ChaosFaults, "fault")
 		proved = proved[1:] // that line has the same amounts
 	}
 	return slices.Concat(

@@ -41,7 +41,7 @@ func (g *Campaign) classify(f *diagnose.Failure) (found finding) {
 	found.Invariant = reason.Invariant
 	found.call = h.Operations[reason.WrongOperation-1].Kind
 	if found.Lines != nil {
-		found.offersDesign = !slices.Equal(stated.Facts(), h.Contract.Facts())
+		found.offersDesign = !slices.Equal(history.FactsOf(stated), history.FactsOf(h.Contract))
 		found.nextTarget = new(g.Target.Under(stated))
 		return found
 	}

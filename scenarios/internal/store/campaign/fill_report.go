@@ -6,6 +6,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/stores"
+	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -48,7 +49,7 @@ func (g *Campaign) report(t *Totals) checker.Report {
 	r.Store, r.Scenario = g.Target.Name, "default"
 	r.Seed = g.Config.Seed
 	r.Verdict = checker.Pass
-	r.Facts = g.Target.Contract.Facts()
+	r.Facts = history.FactsOf(g.Target.Contract)
 	r.Reached, r.RandomPlans = maps.Clone(r.Reached), maps.Clone(r.RandomPlans) // the run may go on
 	r.Counts.Distinct = len(t.distinct)
 	r.Capabilities, r.Missing = g.Target.OptionalInterfaces(&g.found)

@@ -101,5 +101,5 @@ func (t Target) OutcomeOf(err error) model.Outcome {
 // something else.
 func (t Target) Facts(found *Capabilities) string {
 	names, _ := t.OptionalInterfaces(found)
-	return fmt.Sprintf("capabilities: %s; facts: %s; waits: %v", OrNone(names), OrNone(t.Contract.Facts()), t.RealTime())
+	return fmt.Sprintf("capabilities: %s; facts: %s; waits: %v", OrNone(names), OrNone(history.FactsOf(t.Contract)), t.RealTime())
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package inputfile_test
+package textfile_test
 
 import (
 	"net"
@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/effectonce/effectonce/checker/inputfile"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // Reading one of these files would block, or fill the memory.
@@ -40,7 +40,7 @@ func TestOnlyRegularFilesAreRead(t *testing.T) {
 		if err := create(path); err != nil {
 			t.Fatal(err)
 		}
-		if text, err := inputfile.Read(path); err == nil {
+		if text, err := textfile.Read(path); err == nil {
 			t.Errorf("%s: read %d bytes", name, len(text))
 		}
 	}
@@ -51,10 +51,7 @@ func TestChangingFileIsReadWhole(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "report.json")
 	versions := []string{strings.Repeat("a", 1<<20), strings.Repeat("b", 1<<19)}
 	write := func(n int) {
-		next := path + ".next"
-		if err := os.WriteFile(next, []byte(versions[n%2]), 0o600); err != nil {
-			t.Error(err)
-		} else if err := os.Rename(next, path); err != nil {
+		if err := textfile.Write(path, []byte(versions[n%2])); err != nil {
 			t.Error(err)
 		}
 	}
@@ -72,7 +69,7 @@ func TestChangingFileIsReadWhole(t *testing.T) {
 			reading = false
 		default:
 		}
-		if text, err := inputfile.Read(path); err != nil || string(text) != versions[0] && string(text) != versions[1] {
+		if text, err := textfile.Read(path); err != nil || string(text) != versions[0] && string(text) != versions[1] {
 			t.Fatalf("read %d bytes, %v", len(text), err)
 		}
 	}

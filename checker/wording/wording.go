@@ -10,6 +10,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
+	"github.com/effectonce/effectonce/model/textfile"
 )
 
 // MessageName is how a failure calls a message.
@@ -88,10 +89,7 @@ func Short(s string) string { return ShortTo(s, shownOfEachEnd) }
 
 // ShortTo is [Short] with so many bytes of each end.
 func ShortTo(s string, ofEachEnd int) string {
-	if len(s) <= 2*ofEachEnd+len("...(1000 more)...") {
-		return s
-	}
-	return fmt.Sprintf("%s...(%d more)...%s", s[:ofEachEnd], len(s)-2*ofEachEnd, s[len(s)-ofEachEnd:])
+	return textfile.WithoutMiddle(s, 2*ofEachEnd+len("...(1000 more)..."), ofEachEnd)
 }
 
 const (
