@@ -57,8 +57,6 @@ func allowedVariables() map[string]string {
 		"checker/internal/messagelog.blocksRedis":            "a compiled pattern",
 		"checker/internal/tell.quoted":                       "a compiled pattern",
 		"scenarios/internal/delivery/handlertest.receipts":   "a compiled pattern",
-		"checker/internal/tell.namedOperation":               "a compiled pattern",
-		"checker/internal/tell.laterAnswer":                  "a compiled pattern",
 		"scenarios/internal/store/run.eventTexts":            table,
 		"checker/internal/messagelog.changesNothing":         "a compiled pattern",
 		"scenarios/internal/delivery/playscenes.rowsOfReply": "a compiled pattern",

@@ -128,18 +128,6 @@ func TestOnlyDockerCommandNeedsTestcontainers(t *testing.T) {
 	}
 }
 
-func TestOnlyTestsImportBrokenStores(t *testing.T) {
-	broken := module + "/scenarios/internal/fixture/flawed"
-	for path, p := range list(t) {
-		if !inModule(path) || strings.HasPrefix(path, module+"/scenarios/internal/fixture/") || path == broken || strings.HasPrefix(path, broken+"/") {
-			continue
-		}
-		if slices.ContainsFunc(p.Deps, func(d string) bool { return d == broken || strings.HasPrefix(d, broken+"/") }) {
-			t.Errorf("%s depends on the broken stores outside its tests", path)
-		}
-	}
-}
-
 func inModule(path string) bool { return path == module || strings.HasPrefix(path, module+"/") }
 
 func matches(pattern, path string) bool {

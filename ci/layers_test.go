@@ -13,14 +13,18 @@ const internal = "scenarios/internal/"
 // ends in "/..." includes the packages below it, unless a longer name has them.
 func layers() [][]string {
 	return [][]string{
-		{"model/..."},
+		{"model", "model/textfile", "model/sqltext"},
+		{"model/internal/lineparser"},
+		{"model/history", "model/deliverylog"},
+		{"model/spec"},
 		{"checker/wording", "chaos/..."},
 		{"checker/internal/messagelog"},
 		{"checker/internal/tell"},
-		{"checker/report"},
+		{"checker"},
 		judges(),
 		{"checker/internal/advise"},
-		{"checker/...", "adapters/..."},
+		{"checker/judge"},
+		{"checker/page/...", "adapters/..."},
 		{"ci/...", internal + "plan"},
 		{internal + "engine/..."},
 		{internal + "config", internal + "database/..."},
@@ -36,6 +40,31 @@ func layers() [][]string {
 
 // judges decide verdicts. They lie above package tell only because a report prints itself, and must not import it.
 func judges() []string { return []string{"checker/internal/deliveries", "checker/stores"} }
+
+// The pipelines of stores and of deliveries know nothing of each other, down to their formats.
+func pipelineOfStores() []string {
+	return []string{internal + "store/...", "checker/stores", "model/spec", "model/history"}
+}
+
+func pipelineOfDeliveries() []string {
+	return []string{
+		internal + "delivery/...", "checker/internal/advise", "checker/internal/deliveries", "checker/internal/messagelog", "model/deliverylog",
+	}
+}
+
+// crossesPipelines has one exception: a store's requests are traced by the same engine, so they come as the events of a delivery.
+func crossesPipelines(from, to string) bool {
+	isIn := func(pipeline []string, path string) bool {
+		return slices.ContainsFunc(pipeline, func(pattern string) bool { return matches(module+"/"+pattern, path) })
+	}
+	if from == module+"/"+internal+"store/run" && to == module+"/model/deliverylog" {
+		return false
+	}
+	if isIn(pipelineOfStores(), from) {
+		return isIn(pipelineOfDeliveries(), to)
+	}
+	return isIn(pipelineOfDeliveries(), from) && isIn(pipelineOfStores(), to)
+}
 
 // partOf returns the empty part for a package that no layer has.
 func partOf(path string) (part string, layer int) {
@@ -61,6 +90,11 @@ func checkLayers(p listed) error {
 	}
 	if slices.Contains(judges(), own) && slices.Contains(p.Imports, module+"/checker/internal/tell") {
 		return fmt.Errorf("%s imports tell, so a printed word could decide a verdict", p.ImportPath)
+	}
+	for _, imported := range p.Imports {
+		if crossesPipelines(p.ImportPath, imported) {
+			return fmt.Errorf("%s imports %s, which belongs to the other pipeline", p.ImportPath, imported)
+		}
 	}
 	upwards := slices.DeleteFunc(slices.Clone(p.Imports), func(imported string) bool {
 		part, layer := partOf(imported)
@@ -98,6 +132,12 @@ func TestWrongImportIsFound(t *testing.T) {
 		{internal + "delivery/rig", internal + "store/run", false},
 		{internal + "unknown", "model", false},
 		{"model", "checker", false},
+		{"model", "model/history", false},
+		{"model/spec", "model/deliverylog", false},
+		{"checker/stores", "model/deliverylog", false},
+		{internal + "store/campaign", "model/deliverylog", false},
+		{internal + "delivery/rig", "model/history", false},
+		{internal + "delivery/rig", "checker/stores", false},
 		{"checker/internal/messagelog", "checker/internal/advise", false},
 		{"checker/internal/deliveries", "checker/internal/advise", false},
 		{"checker/internal/deliveries", "checker/internal/tell", false},

@@ -10,27 +10,35 @@ import (
 
 const packagesPage = "scenarios/README.md"
 
-func TestEachPublicPackageIsListed(t *testing.T) {
+const onlyForKit = "This package is exported only because another folder of the kit needs it."
+
+func TestEachPublicPackageIsListedOrSaysThatItIsForKit(t *testing.T) {
 	page := readText(t, packagesPage)
-	forUsers := rows(page, "package")
-	otherFolders := rows(page, "folder")
+	listed := slices.Concat(rows(page, "package"), rows(page, "example"))
 	public := publicPackages(t)
-	for _, name := range forUsers {
+	for _, name := range listed {
 		if !slices.Contains(public, name) {
 			t.Errorf("%s lists %s, which no user can import", packagesPage, name)
 		}
 	}
-	for _, folder := range otherFolders {
-		if !slices.ContainsFunc(public, func(name string) bool { return matches(folder+"/...", name) }) {
-			t.Errorf("%s names the folder %s, which has no public package", packagesPage, folder)
-		}
-	}
 	for _, name := range public {
-		isInOtherFolder := slices.ContainsFunc(otherFolders, func(folder string) bool { return matches(folder+"/...", name) })
-		if !slices.Contains(forUsers, name) && !isInOtherFolder {
-			t.Errorf("users can import %s; add it to %s, or move it below a folder named internal", name, packagesPage)
+		comment, declares := describePackage(t, name)
+		if declares && slices.Contains(listed, name) == strings.Contains(comment, onlyForKit) {
+			t.Errorf("users can import %s; either list it in %s, or let its comment say %q", name, packagesPage, onlyForKit)
 		}
 	}
+}
+
+// describePackage returns the comment of a package, and whether it declares anything.
+func describePackage(t *testing.T, folder string) (comment string, declares bool) {
+	t.Helper()
+	for _, file := range sources(t) {
+		if !file.test && path.Dir(file.name) == folder {
+			comment += file.syntax.Doc.Text()
+			declares = declares || len(file.syntax.Decls) > 0
+		}
+	}
+	return comment, declares
 }
 
 func TestListingsImportOnlyListedPackages(t *testing.T) {

@@ -2,11 +2,9 @@
 //
 //   - [Store] and the optional interfaces beside it: the methods that a store implements.
 //   - [Contract]: facts about one store, such as its clock and its precision.
-//   - [history.History]: the recorded operations of one run, which prints as text and parses back.
-//   - [deliverylog.Log]: the same for a handler, a loop or a relay.
-//   - [spec.Step] and [spec.Possible]: the answers that a correct store may give.
+//   - [Invariants]: what must never happen, and [Risk]: the harms that a team may accept.
 //
-// Read reference.go first. It has the transitions of a correct store on one screen.
+// Read [Reference] first. It has the transitions of a correct store on one screen.
 //
 // The package imports only the standard library and does no I/O, so any store, checker or recorder can use it.
 // Its functions keep no state and are safe for concurrent use.

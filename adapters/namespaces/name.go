@@ -1,5 +1,7 @@
 // Package namespaces names the namespaces in which tests run. On a server that a user lends, a name tells which process
 // made it, so that the next run can remove what a killed one left there.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package namespaces
 
 import (

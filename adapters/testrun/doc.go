@@ -1,4 +1,4 @@
-// Package testrun decides where a test's files go below the folder EFFECTONCE_OUT, and records skipped tests there. It is
-// for the kit itself: a user's test does not need it. It cannot be an internal package, because both the servers and
-// package scenarios use it.
+// Package testrun decides where a test's files go below the folder EFFECTONCE_OUT, and records skipped tests there.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package testrun

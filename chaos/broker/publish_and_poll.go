@@ -18,6 +18,8 @@
 // counts, Message.Delivery starts at 1 again for copies and for redeliveries after an acknowledgement, and a burst ignores
 // the order of partitions. One thing is easier: a partition delivers one message at a time, so a batch holds several
 // messages of one partition only as copies.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package broker
 
 import (

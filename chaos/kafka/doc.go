@@ -10,4 +10,6 @@
 //   - The broker has neither TLS nor a login.
 //   - Offsets that a consumer commits in a transaction pass without a call of [Options.OnCommit].
 //   - Consumers join groups by the classic protocol. Clients that prefer the newer one fall back to it.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package kafka

@@ -5,4 +5,6 @@
 // another address.
 //
 // The package makes no random choice: the caller says what breaks when.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package nats

@@ -31,6 +31,8 @@
 //   - A pipeline that arrives in pieces counts as several requests if the server has answered everything before the next piece.
 //   - The proxy cannot read TLS. It answers N to the SSLRequest and GSSENCRequest of a Postgres client.
 //   - A MySQL client is offered no TLS, compression, query attributes or optional metadata.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package proxy
 
 import (

@@ -6,6 +6,8 @@
 //
 // AMQP cannot look into a queue without changing it. Therefore each queue has a mirror with the same bindings, which the Space
 // reads, and each message has a number in a header that clients never see.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package rabbit
 
 import (

@@ -1,7 +1,7 @@
 // Package shortage notices that the machine has run out of ports, file descriptors, memory or disk. The code under test then gets
 // errors that no plan has caused, so a run cannot blame it.
 //
-// This package is for the kit itself, and may change.
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package shortage
 
 import (

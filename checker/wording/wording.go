@@ -1,4 +1,6 @@
 // Package wording shortens, quotes and wraps the texts of failures. Such a text may hold any bytes that a user's code has sent.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package wording
 
 import (

@@ -107,13 +107,13 @@ func FuzzJudgeText(f *testing.F) {
 
 // deliverySteps reads the events from the source, so that a new one is tried, too.
 func deliverySteps(t testing.TB) (steps []string) {
-	files, _ := filepath.Glob("../../model/delivery_log*.go")
+	files, _ := filepath.Glob("../../model/deliverylog/*.go")
 	for _, name := range files {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, found := range regexp.MustCompile(`DeliveryStep = "(.+?)"`).FindAllStringSubmatch(string(text), -1) {
+		for _, found := range regexp.MustCompile(`Step = "(.+?)"`).FindAllStringSubmatch(string(text), -1) {
 			step := found[1]
 			if deliverylog.Step(step).HasOffset() {
 				step += " 0/0"

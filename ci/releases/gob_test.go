@@ -1,7 +1,6 @@
 package releases_test
 
 import (
-	"bytes"
 	"encoding/gob"
 	"os"
 	"os/exec"
@@ -11,26 +10,13 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-func TestLineOfUpgradePageOpensGobOfRelease(t *testing.T) {
-	const nameInRelease = "github.com/effectonce/effectonce/checker.Report"
-	page, err := os.ReadFile("../UPGRADING.md")
-	if err != nil || !strings.Contains(string(page), `gob.RegisterName("`+nameInRelease+`", checker.Report{})`) {
-		t.Fatalf("the page lacks the line: %v", err)
-	}
-	stored, err := os.ReadFile("testdata/357ec4e1/report.gob") // of a report inside an interface
-	if err != nil {
-		t.Fatal(err)
-	}
-	gob.RegisterName(nameInRelease, checker.Report{})
-	var opened any
-	err = gob.NewDecoder(bytes.NewReader(stored)).Decode(&opened)
-	if r, isReport := opened.(checker.Report); !isReport || r.Verdict != checker.Pass {
-		t.Errorf("got %+v, %v", opened, err)
-	}
+func TestGobOfEarlyReleaseOpens(t *testing.T) {
+	gob.Register(checker.Report{})
+	wantGob(t, "357ec4e1/report.gob", checker.Pass)
 }
 
 // The test runs in a process of its own, because gob allows one name for each type.
-func TestGobOfReleaseOpens(t *testing.T) {
+func TestLineOfUpgradePageOpensGobOfRelease(t *testing.T) {
 	const childVariable = "TEST_EFFECTONCE_GOB"
 	if os.Getenv(childVariable) == "" {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
@@ -40,12 +26,21 @@ func TestGobOfReleaseOpens(t *testing.T) {
 		}
 		return
 	}
-	gob.Register(checker.Report{})
+	const nameInRelease = "github.com/effectonce/effectonce/checker/report.Report"
+	page, err := os.ReadFile("../UPGRADING.md")
+	if err != nil || !strings.Contains(string(page), `gob.RegisterName("`+nameInRelease+`", checker.Report{})`) {
+		t.Fatalf("the page lacks the line: %v", err)
+	}
+	gob.RegisterName(nameInRelease, checker.Report{})
+	wantGob(t, "baccaebc/report.gob", checker.Violated)
+}
+
+// wantGob opens a report that was stored inside an interface.
+func wantGob(t *testing.T, name string, want checker.Verdict) {
+	t.Helper()
 	var opened any
-	err := gob.NewDecoder(strings.NewReader(stored(t, "baccaebc/report.gob"))).Decode(&opened)
-	must(t, err)
-	r, _ := opened.(checker.Report)
-	if r.Verdict != checker.Violated {
+	must(t, gob.NewDecoder(strings.NewReader(stored(t, name))).Decode(&opened))
+	if r, _ := opened.(checker.Report); r.Verdict != want {
 		t.Errorf("got %+v", opened)
 	}
 }

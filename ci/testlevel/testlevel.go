@@ -5,6 +5,8 @@
 //
 // A test binary that imports this package skips the tests whose server is missing, unless EFFECTONCE_REQUIRE is set. The tests
 // of a user fail in that case, but those of a clone must pass on any machine.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package testlevel
 
 import (

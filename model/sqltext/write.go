@@ -1,5 +1,6 @@
-// Package sqltext reads what a statement of Postgres, MariaDB or SQLite does. It is exported only because the checker and the
-// scenarios both need it.
+// Package sqltext reads what a statement of Postgres, MariaDB or SQLite does.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package sqltext
 
 import (

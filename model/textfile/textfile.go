@@ -1,5 +1,7 @@
-// Package textfile undoes what editors, shells and other languages do to a line-based file. The kit's parsers read their
-// text through it, so that all formats accept the same spellings.
+// Package textfile reads and writes the kit's files. Its parsers read their text through this package, so that all formats accept
+// the same spellings.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package textfile
 
 import (

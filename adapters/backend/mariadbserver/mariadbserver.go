@@ -1,5 +1,7 @@
 // Package mariadbserver gets a MariaDB server for tests, like package backend, which has the documentation. A program that
 // imports only this package compiles no driver of another server.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package mariadbserver
 
 import (

@@ -1,5 +1,7 @@
 // Package rabbitserver gets a RabbitMQ for tests: the one that EFFECTONCE_RABBITMQ_URL names, a private process, or a container.
 // Package backend documents the options. It leaves RabbitMQ out, so that only programs that need the client compile it.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package rabbitserver
 
 import (

@@ -207,8 +207,8 @@ func newLogGenerator(t *testing.T) logGenerator {
 
 // declaredSteps reads the source of package model, because that exports no list of its steps.
 func declaredSteps(t *testing.T) (steps []deliverylog.Step) {
-	files, _ := filepath.Glob("../../../model/*.go") // the pattern is well-formed
-	declaration := regexp.MustCompile(`DeliveryStep = "(.+?)"`)
+	files, _ := filepath.Glob("../../../model/deliverylog/*.go") // the pattern is well-formed
+	declaration := regexp.MustCompile(`Step = "(.+?)"`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
@@ -219,7 +219,7 @@ func declaredSteps(t *testing.T) (steps []deliverylog.Step) {
 		}
 	}
 	if len(steps) == 0 {
-		t.Fatal("found no declaration of a DeliveryStep")
+		t.Fatal("found no declaration of a Step")
 	}
 	return steps
 }

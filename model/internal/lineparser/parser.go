@@ -1,3 +1,4 @@
+// Package lineparser reads the lines and words of histories and delivery logs.
 package lineparser
 
 import (

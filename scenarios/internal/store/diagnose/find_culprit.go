@@ -9,7 +9,6 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -146,7 +145,7 @@ func (q *inquiry) races() (races []race) {
 // lockWait names no culprit if a statement has waited for the lock of another method. Either of them may lack a condition.
 func (q *inquiry) lockWait() (Culprit, bool) {
 	for i, s := range q.statements {
-		if s.What != deliverylog.WaitsForLock {
+		if !s.WaitsForLock() {
 			continue
 		}
 		for _, holder := range q.statements[i:] {

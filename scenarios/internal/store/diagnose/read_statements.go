@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 )
@@ -24,7 +23,7 @@ func (all statements) of(operation int) statements {
 // work returns the requests that deal with the store's records.
 func (all statements) work() statements {
 	return all.where(func(s run.Statement) bool {
-		if s.What != deliverylog.Statement || s.IsControl {
+		if !s.IsRequest() || s.IsControl {
 			return false
 		}
 		isEffect := statement.IsApplyTx(s.Request)

@@ -40,6 +40,12 @@ type loggedStatement struct {
 	at    time.Time
 }
 
+// IsRequest is false for something that has only happened to a request.
+func (s Statement) IsRequest() bool { return s.What == deliverylog.Statement }
+
+// WaitsForLock reports whether the next request of the call has met the lock of another worker.
+func (s Statement) WaitsForLock() bool { return s.What == deliverylog.WaitsForLock }
+
 // eventTexts has the events that a failure lists between the statements.
 var eventTexts = map[deliverylog.Step]string{
 	deliverylog.WaitsForLock:  "(waits for a lock)",

@@ -11,7 +11,7 @@ import (
 )
 
 // immediateWork is the [work] of code that has done all of it when a delivery returns. Its workers make no effect between
-// deliveries. One more method is in usual_scenes.go.
+// deliveries. One more method is in scenes_usual.go.
 type immediateWork struct{ *suite }
 
 func (immediateWork) awaitResult(ctx context.Context, x *execution) ([]deliverylog.Event, bool, error) {

@@ -13,7 +13,7 @@ import (
 )
 
 // deferredWork is the [work] of code whose handler only stores a job. Its workers may take a job and write at any time.
-// One more method is in usual_scenes.go.
+// One more method is in scenes_usual.go.
 type deferredWork struct{ *suite }
 
 func (deferredWork) awaitResult(ctx context.Context, x *execution) (events []deliverylog.Event, right bool, err error) {

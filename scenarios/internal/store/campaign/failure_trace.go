@@ -7,7 +7,6 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/callsite"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
@@ -54,7 +53,7 @@ func (g *Campaign) addStatements(ctx context.Context, b *sandbox.Sandbox, f *dia
 			}
 			s.Text = secrets.Hide(s.Text)
 			isOfWrongCall := s.Operation == cmp.Or(culprit.Operation, reason.WrongOperation)
-			s.IsEvidence = isOfWrongCall && s.What == deliverylog.Statement && !s.IsControl
+			s.IsEvidence = isOfWrongCall && s.IsRequest() && !s.IsControl
 			reason.Statements = append(reason.Statements, s.Statement)
 		}
 		blame(reason, culprit)
