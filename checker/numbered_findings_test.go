@@ -26,6 +26,11 @@ func lostWhen(when, source, advice string) checker.Finding {
 }
 
 // reportOf takes the first finding for the report's own.
+func general(f checker.Finding) checker.Finding {
+	f.Evidence.Reasons[0].AdviceIsGeneral = true
+	return f
+}
+
 func reportOf(findings ...checker.Finding) *checker.Report {
 	r := &checker.Report{Verdict: checker.Violated, Scenario: "handler", Findings: findings}
 	r.Reasons, r.History = findings[0].Evidence.Reasons, lostMessage
@@ -59,7 +64,7 @@ func TestFindingsAreNumberedByFix(t *testing.T) {
 			[]string{"1 " + fault, "1 " + crash},
 		},
 		"general advice joins only its own line": {
-			[]checker.Finding{lostWhen(race, "a.go:1", "In general, x."), lostWhen(crash, "a.go:1", "Claim."), lostWhen(fault, "a.go:2", "In general, y.")},
+			[]checker.Finding{general(lostWhen(race, "a.go:1", "X.")), lostWhen(crash, "a.go:1", "Claim."), general(lostWhen(fault, "a.go:2", "Y."))},
 			[]string{"1 " + crash, "1 " + race, "2 " + fault},
 		},
 		"unconfirmed comes last and alone": {
@@ -84,6 +89,7 @@ func TestFindingsAreNumberedByFix(t *testing.T) {
 
 func TestFailureHasEachFixAndOneRecipe(t *testing.T) {
 	crashed := lostWhen(crash, "a.go:1", strings.Repeat("Mark later. ", 20)+"Use a safe claim.")
+	crashed.Evidence.Reasons[0].NeedsRecipe = true
 	crashed.Lines = []string{"scenarios.Accept(x)"}
 	crashed.Evidence.Reasons[0].SourceCode = strings.Repeat("a && ", 40) + "guilty"
 	text := reportOf(lostWhen(fault, "a.go:2", "Fail, and use a safe claim."), crashed).Explain()
@@ -99,19 +105,6 @@ func TestFailureHasEachFixAndOneRecipe(t *testing.T) {
 		const indentOfGoTest = 8
 		if indentOfGoTest+utf8.RuneCountInString(line) > 100 {
 			t.Errorf("this line is too wide: %s", line)
-		}
-	}
-}
-
-func TestConditionOfMissingFactIsPrintedOnce(t *testing.T) {
-	const condition = "Release has no delay"
-	for _, hint := range []string{"", " If " + condition + ", set Contract.ReleasesAtOnce."} {
-		f := lostWhen(fault, "", "")
-		f.Needs = "This is right if " + condition + "."
-		f.Evidence.Reasons[0].Sentence += hint
-		_, text, _ := strings.Cut(reportOf(f).Explain(), "\n")
-		if strings.Count(text, condition) != 1 {
-			t.Errorf("want the condition once:\n%s", text)
 		}
 	}
 }

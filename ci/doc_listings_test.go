@@ -14,7 +14,7 @@ func TestDocListingsCompile(t *testing.T) {
 		{"scenarios/doc.go", "scenarios/example_postgres_test.go"},
 		{"scenarios/test.go", "scenarios/example_postgres_test.go"},
 		{"scenarios/test.go", "scenarios/pgtest/example_test.go"}, // only this copy runs
-		{"scenarios/exported_types.go", "scenarios/doc_listings_test.go"},
+		{"scenarios/store_functions.go", "scenarios/doc_listings_test.go"},
 		{"scenarios/pgtest/handler.go", "scenarios/pgtest/example_test.go"},
 		{"scenarios/redistest/handler.go", "scenarios/redistest/example_test.go"},
 	} {

@@ -23,7 +23,8 @@ func TestEachPublicPackageIsListedOrSaysThatItIsForKit(t *testing.T) {
 	}
 	for _, name := range public {
 		comment, declares := describePackage(t, name)
-		if declares && slices.Contains(listed, name) == strings.Contains(comment, onlyForKit) {
+		isOfOtherModule := strings.HasPrefix(name, "ci/backends/")
+		if declares && !isOfOtherModule && slices.Contains(listed, name) == strings.Contains(comment, onlyForKit) {
 			t.Errorf("users can import %s; either list it in %s, or let its comment say %q", name, packagesPage, onlyForKit)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// This file compiles the listings of exported_types.go. TestDocListingsCompile in package ci keeps the two equal.
+// This file compiles the listings of store_functions.go. TestDocListingsCompile in package ci keeps the two equal.
 
 var errBusy = errors.New("another worker has the message")
 

@@ -79,7 +79,7 @@ func TestEachExcusingFactCanBeForbidden(t *testing.T) {
 
 func TestUnstatedCapIsForbidden(t *testing.T) {
 	r := passed("shop")
-	r.Observed = []string{"cap: the store forgot a message inside its window, after 19021 others"}
+	r.HasUnstatedCap = true
 	if !isForbidden(t, r, "Cap") {
 		t.Error("a test gets around the rule if it states no cap")
 	}
