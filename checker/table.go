@@ -28,7 +28,7 @@ type Row struct {
 	Faults []string `json:"faults,omitempty"`
 	// Repeats counts the effects that happened again although the code was right. A repeat after several causes is in no row.
 	Repeats int `json:"repeats,omitempty"`
-	// Again completes "once, or again …". It is for a store that commits no effect, because no such store can prevent that repeat.
+	// Again completes "may repeat …". It is for a store that commits no effect, because no such store can prevent that repeat.
 	Again string `json:"again,omitempty"`
 	// Source is the line to look at; see [Reason].
 	Source string `json:"source,omitempty"`
@@ -53,19 +53,34 @@ func (r Row) HasHarm() bool {
 	return !slices.Contains([]string{RowOnce, RowAtLeastOnce, RowPartial, RowNotTried}, r.Result)
 }
 
-func (r Row) mayRunAgain() bool { return r.Result == RowOnce && r.Again != "" }
+// MayRepeat reports whether the code is right, and the effect can still happen again.
+func (r Row) MayRepeat() bool { return r.Result == RowOnce && (r.Repeats > 0 || r.Again != "") }
+
+// ShownResult is the result for a reader, who would take "once" for a promise.
+func (r Row) ShownResult() string {
+	if r.MayRepeat() {
+		return "may repeat"
+	}
+	return r.Result
+}
+
+// whenRepeated says when a handler's unavoidable repeats happen.
+func (r Row) whenRepeated() string {
+	_, causes := r.Cell.Cell()
+	if slices.Contains(causes, model.ExpiredLease) {
+		return "in its successor"
+	}
+	return "if the effect has happened, and is not recorded"
+}
 
 // Remark is what a row says beside its result.
 func (r Row) Remark() string {
 	var parts []string
-	if r.mayRunAgain() {
-		parts = append(parts, "or again "+r.Again)
+	if r.MayRepeat() {
+		parts = append(parts, cmp.Or(r.Again, r.whenRepeated()))
 	}
 	if r.Places > 0 && r.Result != RowPartial {
 		parts = append(parts, "tried at "+wording.Counted(r.Places, "step"))
-	}
-	if r.Repeats > 0 && r.Result == RowOnce && !r.mayRunAgain() { // the result has one count, above the table
-		parts = append(parts, "apart from unavoidable repeats")
 	}
 	if harm, _ := r.Accepted.Risk.Cell(); harm != "" {
 		parts = append(parts, fmt.Sprintf("accepted: %q", r.Accepted.Reason))
@@ -129,21 +144,18 @@ func (t Table) Lines() (lines []string) {
 	whenWidth, resultWidth := 0, 0
 	for _, row := range t {
 		whenWidth = max(whenWidth, utf8.RuneCountInString(row.When))
-		resultWidth = max(resultWidth, utf8.RuneCountInString(row.Result))
+		resultWidth = max(resultWidth, utf8.RuneCountInString(row.ShownResult()))
 	}
 	heading := "the effect happens"
-	if slices.ContainsFunc(t, Row.mayRunAgain) {
+	if slices.ContainsFunc(t, func(row Row) bool { return row.MayRepeat() && row.Again != "" }) {
 		heading = "the work runs"
 	}
 	lines = []string{fmt.Sprintf("%-*s   %s", whenWidth, "when", heading)}
 	for _, row := range t {
-		start := fmt.Sprintf("%-*s   %-*s   ", whenWidth, row.When, resultWidth, row.Result)
+		start := fmt.Sprintf("%-*s   %-*s   ", whenWidth, row.When, resultWidth, row.ShownResult())
 		row.Places = 0 // only the page has room for these details
-		if row.Repeats > 0 || row.mayRunAgain() {
+		if row.Repeats > 0 || row.MayRepeat() {
 			row.Faults = nil
-		}
-		if row.mayRunAgain() {
-			start = fmt.Sprintf("%-*s   %s, ", whenWidth, row.When, row.Result)
 		}
 		lines = append(lines, withRemark(wording.Printable(start), wording.Printable(row.Remark()))...)
 	}

@@ -18,6 +18,7 @@ type section struct {
 	Head        []string
 	Rows        [][]cell
 	Steps       []string // pictures as text
+	IsFolded    bool     // few readers need it
 	Aside       bool     // beside the other sections, if there is room
 }
 
@@ -26,7 +27,7 @@ type cell struct{ Text, Note, Class string }
 
 // summary says what a run tried and what it did not try.
 func summary(r *checker.Report) []section {
-	all := []section{shortfalls(r), withdrawn(r), searched(r), matrix(r), notChecked(r), coverage(r), toxics(r), handWritten(r), situations(r)}
+	all := []section{shortfalls(r), withdrawn(r), searched(r), notChecked(r), contract(r), matrix(r), coverage(r), toxics(r), handWritten(r), situations(r)}
 	return slices.DeleteFunc(append(all, tried(r)...), func(s section) bool { return s.Title == "" })
 }
 
@@ -96,7 +97,7 @@ func withdrawn(r *checker.Report) (s section) {
 // matrix shows the guarantee matrix: how often an effect was lost or repeated.
 func matrix(r *checker.Report) section {
 	enough := fmt.Sprintf("A cell says \"exactly once\" from %d messages on.", checker.EnoughMessages)
-	s := section{Note: enough, Title: "Effects of messages, by fault class and kind of effect", Head: []string{""}}
+	s := section{Note: enough, Title: "Effects of messages, by fault class and kind of effect", Head: []string{""}, IsFolded: true}
 	var modes, classes []string
 	cells := map[[2]string]cell{}
 	for i := range r.Matrix {
@@ -249,7 +250,7 @@ func situations(r *checker.Report) section {
 		return section{}
 	}
 	s := section{
-		Title: "Situations that the plans reached", Aside: true, Head: []string{"", "plans", "rarer than"},
+		Title: "Situations that the plans reached", Aside: true, IsFolded: true, Head: []string{"", "plans", "rarer than"},
 		Note: "No plan showed a violation. So with 95 % confidence, violations are rarer than this.",
 	}
 	bounds := slices.SortedStableFunc(slices.Values(r.Bounds), func(a, b checker.Bound) int { return cmp.Compare(a.Plans, b.Plans) })

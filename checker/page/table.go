@@ -20,11 +20,11 @@ func isRed(row checker.Row) bool { return row.HasHarm() && row.Accepted.Risk == 
 
 func harmByCause(table checker.Table, findings, risks []*chapter) (rows []tableRow) {
 	for _, row := range table {
-		shown := tableRow{When: visible(row.When), Result: visible(row.Result), Remark: visible(row.Remark())}
+		shown := tableRow{When: visible(row.When), Result: visible(row.ShownResult()), Remark: visible(row.Remark())}
 		switch {
 		case isRed(row):
 			shown.Class = "bad"
-		case row.HasHarm():
+		case row.HasHarm(), row.MayRepeat(), row.Repeats > 0:
 			shown.Class = "accepted"
 		case row.Result == checker.RowOnce, row.Result == checker.RowAtLeastOnce:
 			shown.Class = "good"

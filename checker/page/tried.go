@@ -76,9 +76,16 @@ func searched(r *checker.Report) (s section) {
 	for _, fact := range r.Stated {
 		add("the test states " + fact.Line)
 	}
+	return s
+}
+
+// contract lists what the kit has taken the code to be.
+func contract(r *checker.Report) section {
+	s := section{IsFolded: true}
 	for i, list := range [][]string{r.Facts, r.Capabilities, r.Missing} {
 		if len(list) > 0 {
-			add([]string{"facts", "capabilities", "missing capabilities"}[i] + ": " + strings.Join(list, ", "))
+			s.Title = "Facts and capabilities"
+			s.Rows = append(s.Rows, []cell{{Text: []string{"facts", "capabilities", "missing capabilities"}[i] + ": " + strings.Join(list, ", ")}})
 		}
 	}
 	return s

@@ -27,7 +27,7 @@ func TestShardsClaimOnlyTheBoundThatAllCompleted(t *testing.T) {
 		{input{report: handled("TestOrders", "handler")}, "no bound was completed", true},
 	} {
 		result := new(policy).judge([]input{merge([]input{c.first, shard(1)})}, skips{})
-		if text := result.summary().markdown(); !strings.Contains(text, c.want) || strings.Contains(text, unevenSearch) != c.uneven {
+		if text := result.summary(forMarkdown).markdown(); !strings.Contains(text, c.want) || strings.Contains(text, unevenSearch) != c.uneven {
 			t.Errorf("want %q:\n%s", c.want, text)
 		}
 	}

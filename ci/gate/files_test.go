@@ -109,7 +109,7 @@ func FuzzReport(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		r, err := decode(text)
 		result := new(policy).judge(mergeShards([]input{{report: r, err: err}}), skips{})
-		if summary := result.summary().markdown(); result.outcome == pass && (err != nil || len(r.Reasons) > 0) {
+		if summary := result.summary(forMarkdown).markdown(); result.outcome == pass && (err != nil || len(r.Reasons) > 0) {
 			t.Errorf("an unreadable report or a violation passes:\n%s", summary)
 		}
 	})

@@ -16,7 +16,7 @@
 // violation is one, whatever the report beside it says.
 //
 // The summary begins with each file or rule that the command line has turned off. Each test's verdict and effect count follow, and
-// the invariants that were checked. The details are folded, and left out on a terminal.
+// the invariants that were checked. The details are folded. A terminal gets a line for each test and each finding instead.
 //
 // The gate refuses a partial pass and a skipped test. The flags -complete=false and -forbid-skips=false allow them. Even then, a
 // skipped test satisfies neither -require nor a baseline, also if the folder has an earlier report of it.
@@ -82,11 +82,10 @@ func run(args []string, stdout, stderr io.Writer) outcome {
 		result.annotate(stderr)      // stdout may go to a file
 		result.annotateSkips(stderr) // after the violations, because GitHub shows only ten errors
 	}
-	summary := result.summary()
-	text := fitSummary(summary.markdown(), maxSummary)
+	text := fitSummary(result.summary(forMarkdown).markdown(), maxSummary)
 	printed := text
 	if isTerminal(stdout) {
-		printed = summary.forTerminal()
+		printed = result.summary(forTerminal).plainText()
 	}
 	if _, err := io.WriteString(stdout, printed); err != nil {
 		fmt.Fprintf(stderr, "gate: write summary: %v\n", err)

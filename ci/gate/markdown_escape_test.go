@@ -78,7 +78,7 @@ func TestUntrustedTextDoesNotChangeSummaryLayout(t *testing.T) {
 		r.Verdict, r.Schema = v, checker.Schema
 		p := policy{require: []string{"redis"}, promised: []string{"NoLostEffect"}}
 		judged := p.judge([]input{{path: s, report: r}, {path: s, err: errors.New(s)}}, skips{tests: []skip{{Test: s, Package: s, Shard: s, Reason: s}}})
-		return withoutText(judged.summary().markdown())
+		return withoutText(judged.summary(forMarkdown).markdown())
 	}
 	for _, verdict := range []checker.Verdict{checker.Violated, checker.Undecided, checker.Inconclusive, checker.Pass} {
 		want := shape(broken(t, "shop"), verdict, "harmless")

@@ -16,6 +16,14 @@ const (
 	foldEnd   = "</details>\n"
 )
 
+// medium is where a summary goes.
+type medium int
+
+const (
+	forMarkdown medium = iota
+	forTerminal
+)
+
 // summary is the gate's Markdown: a short overview, and then the details in folds.
 type summary struct {
 	overview strings.Builder
@@ -24,8 +32,8 @@ type summary struct {
 
 func (s *summary) markdown() string { return s.overview.String() + s.folds.String() }
 
-// forTerminal leaves the details out. A terminal cannot fold them, so they would push the overview off the screen.
-func (s *summary) forTerminal() string {
+// plainText leaves the details out. A terminal cannot fold them, so they would push the overview off the screen.
+func (s *summary) plainText() string {
 	if s.folds.Len() == 0 {
 		return plainText(s.overview.String())
 	}

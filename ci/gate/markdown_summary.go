@@ -11,7 +11,7 @@ import (
 
 // summary begins with each test's verdict and with the reasons for the exit code. The rest is folded. The end of a long summary is
 // cut, so the folds about failures come before those about passes.
-func (r *result) summary() *summary {
+func (r *result) summary(to medium) *summary {
 	s := &summary{}
 	fmt.Fprintf(&s.overview, "# effectonce: %s\n", r.outcome)
 	if len(r.unused) > 0 {
@@ -24,7 +24,12 @@ func (r *result) summary() *summary {
 		shown[i].failure(&failures)
 	}
 	s.fold("The failures, and how to run them again", failures.String())
-	furtherTests := s.list(verdicts(shown), maxVerdictLines)
+	var furtherTests []string
+	if to == forTerminal {
+		s.overview.WriteString(bullets(verdicts(shown, (*row).findings)))
+	} else {
+		furtherTests = s.list(verdicts(shown, (*row).evidence), maxVerdictLines)
+	}
 	s.section("Missing or unreadable reports", codeLines(r.unusable))
 	s.section("Skipped tests", r.skips.markdown())
 	objections := r.each(func(w *row) []string { return codeLines(w.objections) })
@@ -34,7 +39,9 @@ func (r *result) summary() *summary {
 	if r.baseline != nil {
 		r.baseline.addTo(s)
 	}
-	section(&s.overview, "Invariants of the stores", invariants(shown))
+	if to == forMarkdown {
+		section(&s.overview, "Invariants of the stores", invariants(shown))
+	}
 
 	s.foldItems("Tests", furtherTests)
 	s.fold("Harm by cause", tablesOfHarm(failuresFirst(shown)))

@@ -57,7 +57,7 @@ func TestGoldenSummaries(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			judged := c.policy.judge(c.inputs, skips{})
-			got := judged.summary().markdown()
+			got := judged.summary(forMarkdown).markdown()
 			file := filepath.Join("testdata", name+".md")
 			if *rewrite {
 				put(t, file, got)

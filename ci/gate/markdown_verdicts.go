@@ -12,9 +12,9 @@ import (
 const maxCauseChars = 300
 
 // verdicts has a list item for each row. Failures come first, because the end of a long list is folded.
-func verdicts(rows []row) (items []string) {
+func verdicts(rows []row, details func(*row) []string) (items []string) {
 	for _, w := range failuresFirst(rows) {
-		items = append(items, strings.Join(slices.Concat([]string{w.headline()}, w.evidence()), "\n  - "))
+		items = append(items, strings.Join(slices.Concat([]string{w.headline()}, details(&w)), "\n  - "))
 	}
 	return items
 }
@@ -39,6 +39,9 @@ func (w *row) headline() string {
 	if w.outcome != outcomeOf(w.report.Verdict) {
 		line += " under the gate's rules; the test's own verdict is " + string(w.report.Verdict)
 	}
+	if w.outcome == pass && slices.ContainsFunc(w.report.Table, checker.Row.MayRepeat) {
+		line += ", may repeat"
+	}
 	if n := len(w.report.Accepted); n > 0 {
 		line += fmt.Sprint(", accepted risks: ", n)
 	}
@@ -61,6 +64,22 @@ func (w *row) verdict() string {
 		return "pass, " + string(w.report.Completeness)
 	}
 	return "pass"
+}
+
+// findings has the headline of each finding. A pass has none.
+func (w *row) findings() (lines []string) {
+	if w.report.Verdict == checker.Pass {
+		return nil
+	}
+	for _, f := range w.report.NumberedFindings() {
+		if f.Title() != "" {
+			lines = append(lines, inlineCode(fmt.Sprintf("%d) %s", f.Number, cut(f.Title(), maxCauseChars))))
+		}
+	}
+	if lines == nil {
+		return w.evidence()
+	}
+	return lines
 }
 
 // evidence is the effect count of a pass, or the cause of a failure.

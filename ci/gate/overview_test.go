@@ -66,14 +66,10 @@ func TestOverviewOfManyTestsFitsOnScreen(t *testing.T) {
 	}
 	inputs = append(inputs, input{report: broken(t, "shop")})
 	judged := (&policy{promised: []string{"NoEarlySteal"}}).judge(inputs, skips{})
-	s := judged.summary()
-	for text, failure := range map[string]string{
-		overviewOf(s.markdown()): "\n\n- `shop`: **violated**\n  - `DoneStaysDone`: ",
-		s.forTerminal():          "\n\n- shop: violated\n  - DoneStaysDone: ",
-	} {
-		if strings.Count(text, "\n") > screenLines || !strings.Contains(text, failure) {
-			t.Errorf("want the failure first, and at most %d lines:\n%s", screenLines, text)
-		}
+	s := judged.summary(forMarkdown)
+	text := overviewOf(s.markdown())
+	if strings.Count(text, "\n") > screenLines || !strings.Contains(text, "\n\n- `shop`: **violated**\n  - `DoneStaysDone`: ") {
+		t.Errorf("want the failure first, and at most %d lines:\n%s", screenLines, text)
 	}
 	for _, ofEachTest := range []string{"each message had its effect exactly once", "cannot apply"} {
 		if n := strings.Count(s.markdown(), ofEachTest); n != tests {
@@ -110,7 +106,7 @@ func TestPassesPushNoFailureOutOfSummary(t *testing.T) {
 		rules.require = append(rules.require, fmt.Sprint("TestMissing", i))
 	}
 	judged := rules.judge(inputs, skips{})
-	text := fitSummary(judged.summary().markdown(), maxSummary)
+	text := fitSummary(judged.summary(forMarkdown).markdown(), maxSummary)
 	for _, want := range []string{cutNotice, "## Violated: `shop`", fmt.Sprint("TestMissing", missing-1)} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the summary lacks %q", want)
@@ -128,9 +124,33 @@ func TestTerminalGetsPlainText(t *testing.T) {
 		r := handled("TestOrders", "handler")
 		r.Verdict, r.Limit = checker.Inconclusive, limit
 		judged := new(policy).judge([]input{{report: r}}, skips{})
-		text := judged.summary().forTerminal()
+		text := judged.summary(forTerminal).plainText()
 		if !strings.HasPrefix(text, "effectonce: inconclusive\n") || !strings.Contains(text, "\n  - "+want+"\n") {
 			t.Errorf("want %q in plain text:\n%s", want, text)
+		}
+	}
+}
+
+func TestTerminalHasLineForEachTestAndFinding(t *testing.T) {
+	const passes = 2 * maxVerdictLines
+	failed := broken(t, "shop")
+	failed.Findings = []checker.Finding{{When: "a worker crashes", Result: "LOST"}, {When: "two workers race", Result: "DOUBLED"}}
+	inputs := []input{{report: failed}}
+	for i := range passes {
+		r := handled(fmt.Sprint("Test", i), "handler")
+		r.Table = checker.Table{{When: "a worker crashes", Result: checker.RowOnce, Repeats: i % 2}}
+		inputs = append(inputs, input{report: r})
+	}
+	judged := new(policy).judge(inputs, skips{})
+	text := judged.summary(forTerminal).plainText()
+	for part, want := range map[string]int{
+		"\n- Test":     passes,
+		", may repeat": passes / 2,
+		"\n  - ":       2,
+		"\n- shop: violated\n  - 1) LOST when a worker crashes\n  - 2) DOUBLED when two workers race\n": 1,
+	} {
+		if got := strings.Count(text, part); got != want {
+			t.Errorf("%q stands %d times, want %d:\n%s", part, got, want, text)
 		}
 	}
 }

@@ -38,7 +38,7 @@ end 8
 
 func summaryOf(inputs ...input) string {
 	judged := (&policy{}).judge(inputs, skips{})
-	return judged.summary().markdown()
+	return judged.summary(forMarkdown).markdown()
 }
 
 func TestTableCountsFaultsOfViolation(t *testing.T) {

@@ -214,7 +214,7 @@ func (s *suite) probeClaim(ctx context.Context) (err error) {
 // reportNoLease is silent for job workers, because the lease of their jobs is what matters.
 func (s *suite) reportNoLease() {
 	if !s.workers.doJobs {
-		s.Observe("lease: none, so no delivery waits for a crashed worker")
+		s.Measured("lease: none, so no delivery waits for a crashed worker")
 	}
 }
 
@@ -264,7 +264,7 @@ func (s *suite) isTTLOfRecords(claim time.Duration) bool {
 
 func (s *suite) dropStatedLease() {
 	c := s.Config
-	s.Observe(fmt.Sprintf("lease: none, because the stated one of %s lasts for the whole dedup window", observe.Short(s.times.lease)))
+	s.Measured(fmt.Sprintf("lease: none, because the stated one of %s lasts for the whole dedup window", observe.Short(s.times.lease)))
 	c.LeaseIsKnown = false
 	c.Lease = config.HandlerLease
 	s.times.lease, s.times.minLease = c.Lease, c.Lease

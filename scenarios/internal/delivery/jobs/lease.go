@@ -101,7 +101,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	}
 	p.lease = job.lease()
 	p.firstWithLease = job.stop
-	p.rig.Observe("lease of a job: at most " + observe.Short(p.lease))
+	p.rig.Measured("lease of a job: at most " + observe.Short(p.lease))
 	p.askForShorterLease()
 	return p.learnTakeover(ctx, job.stop)
 }

@@ -81,7 +81,11 @@ func (c *sceneCount) unreached() (remarks []string) {
 		}
 	}
 	for _, reason := range reasons {
-		remarks = append(remarks, fmt.Sprintf("not tried %s where %s", strings.Join(moments[reason], " or "), reason))
+		moment := moments[reason][0]
+		if len(moments[reason]) > 1 {
+			moment = "at the steps"
+		}
+		remarks = append(remarks, fmt.Sprintf("not tried %s where %s", moment, reason))
 	}
 	return remarks
 }

@@ -44,6 +44,9 @@ type fault struct {
 // Observe adds a line to the summary.
 func (g *Gaps) Observe(fact string) { g.add(&g.soFar.Observed, fact) }
 
+// Measured is [Gaps.Observe] for a time that the summary of a pass shows.
+func (g *Gaps) Measured(fact string) { g.Observe(g.Note(note.Measured, fact)) }
+
 // NotChecked lists something that the code or its server cannot have, or that nobody asked for.
 func (g *Gaps) NotChecked(gaps ...string) { g.add(&g.soFar.Gaps, gaps...) }
 

@@ -65,7 +65,7 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 			return observe.Span{}, err
 		case isShort:
 			r.Profile.shortLease = short
-			r.Observe("lease: " + observe.Span{Most: short}.String())
+			r.Measured("lease: " + observe.Span{Most: short}.String())
 			return observe.Span{}, nil
 		}
 	}
@@ -82,7 +82,7 @@ func (r *Rig) MeasureLease(probe ClaimProbe, short time.Duration) (observe.Span,
 		return found, Unmeasured("ageing the data does not end the claim of a crashed worker: it has no end, or the kit cannot find its time")
 	default:
 		r.Profile.lease = &found
-		r.Observe("lease: " + found.String())
+		r.Measured("lease: " + found.String())
 		return found, nil
 	}
 }
@@ -157,10 +157,10 @@ func (r *Rig) TellWindow(found observe.Span, err error) error {
 	case err != nil:
 		return err
 	case found.Most > 0:
-		r.Observe("dedup window: " + found.String())
+		r.Measured("dedup window: " + found.String())
 		r.askAboutWindow(found)
 	default:
-		r.Observe("dedup window: more than 30 days")
+		r.Measured("dedup window: more than 30 days")
 		r.NotCheckedIf(!observe.Has(r.Harness, adapters.CleansUp), "a cleanup job that deletes dedup records; give it to the database with Cleanup")
 	}
 	return nil

@@ -21,6 +21,7 @@ const (
 	Untested    Kind = "untested"     // a gap that narrows what a pass seems to prove
 	Caveat      Kind = "caveat"       // an observation that does so
 	Choice      Kind = "choice"       // what the code does on purpose; a failure shows it, too
+	Measured    Kind = "measured"     // a lease or a dedup window
 	Warning     Kind = "warning"      // harm that the kit has measured
 	OptionUnset Kind = "option unset" // what an option would check
 )

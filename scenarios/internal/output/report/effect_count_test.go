@@ -69,7 +69,7 @@ func TestSummaryOfStoreWithoutCommittedEffect(t *testing.T) {
   The work can still run twice if Complete comes late or never: 3 repeats in a sample of 9.
   when               the work runs
   two workers race   once
-  a worker crashes   once, or again if it crashed before Complete
+  a worker crashes   may repeat   if it crashed before Complete
   CompletesByKey allowed a late worker to complete its successor's message, in 3 of 4 tries
   checked:     NoLostEffect, ExclusiveClaim, DoneStaysDone and 10 more; for ci/gate -promised
   not checked: AtMostOneEffect (no Call.ApplyTx in Complete), StaleClaimRefused, SurvivesRestart

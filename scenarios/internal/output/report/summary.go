@@ -47,7 +47,7 @@ func summaryOfHandler(r *checker.Report) []string {
 		[]string{fmt.Sprintf("%s; %s, seed %d%s", verdict(r), amounts, r.Seed, replays(r))},
 		wrapped(whyPartial(r), sentences([]string{r.Outcome()})),
 		r.Table.Lines(),
-		wrapped(caveats(r), allowed(r), worthAdding(r), labelled("not tried: ", notTried(r, nil))),
+		wrapped(measured(r), caveats(r), allowed(r), worthAdding(r), labelled("not tried: ", notTried(r, nil))),
 	)
 }
 
@@ -102,6 +102,15 @@ func briefly(r *checker.Report, s checker.Shortfall) string {
 		}
 	}
 	return s.What
+}
+
+// measured has the lease, for which a crash blocks a message, and the dedup window.
+func measured(r *checker.Report) []string {
+	times := note.Texts(r, note.Measured)
+	if times == nil {
+		return nil
+	}
+	return []string{"measured " + strings.Join(times, "; ")}
 }
 
 // caveats are the observations that narrow what a pass seems to prove.
