@@ -9,8 +9,7 @@ import (
 // Option changes one setting of a run. An environment variable overrides it, so that a printed command replays a plan
 // whatever the test says.
 //
-// An option that does not fit your kind of test is an error. There are four exceptions: HandlerLease for a store and
-// AtLeastOnce for a relay only cause a note. Messages and Workers(Goroutines) are ignored where they do not fit.
+// An option that does not fit your kind of test is an error. Only Messages and Workers(Goroutines) are ignored there.
 type Option = config.Option
 
 // Seed fixes the random plans. Without it, a run takes -rapid.seed, or else a new seed, and prints it.
