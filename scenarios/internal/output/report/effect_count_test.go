@@ -199,6 +199,7 @@ func TestSummaryClaimsOnlyWhatWasCounted(t *testing.T) {
 	} {
 		r := passByKey()
 		c.change(&r)
+		r.Upgrade()
 		if text := strings.ReplaceAll(report.Summary(&r), "\n      ", " "); !strings.Contains(text, c.want) || strings.Contains(text, c.untrue) {
 			t.Errorf("%s: want %q and no %q in\n%s", c.name, c.want, c.untrue, text)
 		}
