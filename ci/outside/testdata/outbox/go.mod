@@ -11,7 +11,7 @@ require (
 )
 
 require (
-	github.com/DataDog/go-sqllexer v0.2.7 // indirect
+	github.com/DataDog/go-sqllexer v0.2.8 // indirect
 	github.com/Shopify/toxiproxy/v2 v2.13.0 // indirect
 	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/cenkalti/backoff/v3 v3.2.2 // indirect
