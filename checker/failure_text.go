@@ -167,14 +167,16 @@ func (p *printer) steps(r *Reason, history string) {
 func (p *printer) remedy(r *Reason, f Finding) {
 	p.paragraph(indent, f.Needs)
 	if r.SourceIsGeneral {
-		p.paragraph(indent, "One line has decided the outcome, but the bug may lie elsewhere.")
-		p.quote("Start at ", r.Source, r.SourceCode)
+		p.quote("Start at ", r.Source+" (the bug may lie elsewhere)", r.SourceCode)
 	} else {
 		p.quote("Look at ", r.Source, r.SourceCode)
 	}
 	p.quote("   from ", r.Caller, r.CallerCode)
 
 	label := indent + "Fix: "
+	if r.AdviceIsGeneral || f.FixIsGeneral {
+		label = indent
+	}
 	if r.Advice != "" {
 		p.paragraph(label, r.Advice)
 		label = strings.Repeat(" ", len(label))
@@ -192,7 +194,7 @@ func (p *printer) remedy(r *Reason, f Finding) {
 // isOption tells an option of scenarios.Test from a field of the store.
 func isOption(line string) bool { return strings.HasPrefix(line, "scenarios.") }
 
-// quote never cuts the code, because the bug may be anywhere in it.
+// quote does not cut the code, because the bug may be anywhere in it.
 func (p *printer) quote(label, source, code string) {
 	if source == "" {
 		return

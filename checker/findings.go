@@ -14,6 +14,8 @@ type Finding struct {
 	// Needs says in which situation the failure happens. Fix is the remedy, if one is known.
 	Needs string `json:"needs,omitempty"`
 	Fix   string `json:"fix,omitempty"`
+	// FixIsGeneral says that the steps leave the cause open, so that Fix is only a link.
+	FixIsGeneral bool `json:"fix_is_general,omitempty"`
 	// NeedsRecipe says that Fix introduces a claim; see [Report.Recipe].
 	NeedsRecipe bool `json:"needs_recipe,omitempty"`
 	// Lines are Go code that states the known limit behind the failure. Without lines, nothing explains the failure.

@@ -87,12 +87,13 @@ func (f Finding) reason() Reason {
 }
 
 func (f Finding) hasGeneralFix() bool {
-	return f.Fix == "" && f.reason().AdviceIsGeneral
+	return f.FixIsGeneral || f.Fix == "" && f.reason().AdviceIsGeneral
 }
 
 func (f Finding) hasFixOf(other Finding) bool {
 	advice := f.reason().Advice
-	return f.Fix+advice != "" && f.Fix == other.Fix && advice == other.reason().Advice
+	isSame := f.Fix+advice != "" && f.Fix == other.Fix && advice == other.reason().Advice
+	return isSame && (!f.hasGeneralFix() || f.reason().Source == other.reason().Source)
 }
 
 func (f Finding) addsNoFixTo(other Finding) bool {

@@ -128,7 +128,7 @@ end 2
 	}
 	r := checker.Report{Verdict: checker.Violated, Reasons: []checker.Reason{reason}, History: history}
 	text := strings.Join(strings.Fields(r.Explain()), " ")
-	if strings.Count(text, "INSERT INTO claims") != 1 || !strings.Contains(text, "#2 Begin: the same INSERT as in #1 → INSERT 0 0") {
+	if strings.Count(text, "INSERT INTO claims column") != 1 || !strings.Contains(text, "#2 Begin: INSERT INTO claims … → INSERT 0 0") {
 		t.Errorf("want the request once, and both replies:\n%s", r.Explain())
 	}
 }

@@ -58,8 +58,11 @@ func (r Row) MayRepeat() bool { return r.Result == RowOnce && (r.Repeats > 0 || 
 
 // ShownResult is the result for a reader, who would take "once" for a promise.
 func (r Row) ShownResult() string {
-	if r.MayRepeat() {
+	switch {
+	case r.MayRepeat():
 		return "may repeat"
+	case r.Result == RowPartial: // that word belongs to the whole pass
+		return "partly tried"
 	}
 	return r.Result
 }

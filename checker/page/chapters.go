@@ -117,7 +117,7 @@ func (c *chapter) describe(f checker.Finding) {
 		c.Why = append(c.Why, plain(needs))
 	}
 	if len(c.reasons) == 0 || f.Fix != c.reasons[0].Advice {
-		c.Remedy = slices.Concat(labelled("How to fix it", f.Fix), c.Remedy)
+		c.Remedy = slices.Concat(fix(f.Fix, f.FixIsGeneral), c.Remedy)
 	}
 }
 

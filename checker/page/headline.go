@@ -170,7 +170,14 @@ func remedy(r *checker.Report) []sentence {
 	if reason.SourceIsGeneral {
 		label = "Start at"
 	}
-	return slices.Concat(labelled("How to fix it", reason.Advice), labelled(label, reason.Source))
+	return slices.Concat(fix(reason.Advice, reason.AdviceIsGeneral), labelled(label, reason.Source), labelled("Called from", reason.Caller))
+}
+
+func fix(text string, isGeneral bool) []sentence {
+	if isGeneral {
+		return []sentence{plain(text)}
+	}
+	return labelled("How to fix it", text)
 }
 
 func plain(text string) sentence { return sentence{Parts: []part{{Text: text}}} }

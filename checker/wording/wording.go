@@ -173,3 +173,21 @@ func Answered(h *history.History, o *history.Operation) string {
 	}
 	return Plain(strings.Replace(answer, ` state="PROCESSING"`, "", 1))
 }
+
+// CompareWith stands in for a fix whose premise the steps do not show. place lies in the manual.
+func CompareWith(place string) string {
+	return "The steps leave the cause open. Compare your code with scenarios/manual/" + place + "."
+}
+
+// WithoutMiddleWords shortens a text to about this length. It cuts between words, unless a word is too long for that.
+func WithoutMiddleWords(text string, length int) string {
+	if len(text) <= length {
+		return text
+	}
+	headEnd := strings.LastIndex(text[:length/2], " ")
+	tailStart := strings.Index(text[len(text)-length/2:], " ")
+	if headEnd < 0 || tailStart < 0 {
+		return ShortTo(text, length/2)
+	}
+	return text[:headEnd] + " …" + text[len(text)-length/2+tailStart:]
+}

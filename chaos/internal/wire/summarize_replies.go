@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// summary collects the results since the server last owed nothing. Of the user's data it keeps only booleans and
+// summary collects the results since the server last owed nothing. Of the user's data it keeps only NULL, booleans and
 // integers of one digit.
 type summary struct {
 	results []string
@@ -25,6 +25,8 @@ type summary struct {
 }
 
 const maxResults = 16
+
+const null = "NULL"
 
 func (s *summary) reset() { *s = summary{results: s.results[:0]} }
 
@@ -134,7 +136,11 @@ func (s *summary) readPostgresNotice(body []byte) {
 func (s *summary) readPostgresRow(body []byte) {
 	const firstValue = 2 + 4
 	s.rows++
-	if s.rows == 1 && len(body) > firstValue && binary.BigEndian.Uint16(body) == 1 {
+	switch {
+	case s.rows > 1:
+	case string(body) == "\x00\x01\xff\xff\xff\xff": // one column, whose length is -1
+		s.value = null
+	case len(body) > firstValue && binary.BigEndian.Uint16(body) == 1:
 		s.value = smallPostgresValue(body[firstValue:])
 	}
 }
@@ -189,6 +195,10 @@ func postgresField(body []byte, name byte) string {
 
 func (s *summary) readMySQLRow(body []byte) {
 	s.rows++
+	if string(body) == "\xfb" || string(body) == "\x00\x04" { // one column, in the text and in the binary format
+		s.value = null
+		return
+	}
 	if len(body) == 2 && body[0] == 1 && isDigit(body[1]) { // the text format: a length and one digit
 		s.value = string(body[1:])
 		return

@@ -17,7 +17,7 @@ import (
 type Advice struct {
 	Facts, Remedy string
 	Line          string // of the user's code that is at fault
-	isGeneral     bool   // the remedy follows from the cell alone
+	isGeneral     bool   // the remedy is only a link
 	needsRecipe   bool
 }
 
@@ -38,14 +38,6 @@ func (a Advice) So(remedy string) Advice {
 func (a Advice) withSafeClaim() Advice {
 	a.Remedy += " For work outside your database, use a safe claim."
 	a.needsRecipe = true
-	return a
-}
-
-// inGeneral adds a remedy that the reader must not take for a diagnosis.
-func (a Advice) inGeneral(general Advice) Advice {
-	a.Remedy = "In general, " + general.Remedy
-	a.needsRecipe = general.needsRecipe
-	a.isGeneral = true
 	return a
 }
 
@@ -80,6 +72,8 @@ func tracesOf(m *messagelog.Message) (traces []trace) {
 func traceOf(traces []trace, d *messagelog.Delivery) trace {
 	return traces[slices.IndexFunc(traces, func(t trace) bool { return t.Delivery == d })]
 }
+
+func (t trace) message() int { return t.Events[0].Message }
 
 func (t trace) changedData() bool { return t.Changes(0, messagelog.Never) != nil }
 

@@ -71,7 +71,7 @@ func (Explainer) Explain(v *deliveries.Violation) checker.Reason {
 	}
 	isBlamed := a.Line != ""
 	a = a.Complete(v.Log, v.Of, v.Invariant)
-	if v.Log.Has(deliverylog.TimesOut) {
+	if v.Log.Has(deliverylog.TimesOut) && !a.isGeneral {
 		a.Remedy += " Treat a timeout like any other error."
 	}
 	return checker.Reason{

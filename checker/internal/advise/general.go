@@ -7,23 +7,44 @@ import (
 
 	"github.com/effectonce/effectonce/checker/internal/messagelog"
 	"github.com/effectonce/effectonce/checker/internal/tell"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
-// This file has the advice for a finding that no special rule explains. It follows from the finding's cell alone.
+// This file is for a finding that no rule explains. A guessed fix would sound as sure as a true one, so it gets a link instead.
 
-// Complete fills in the remedy and the line that the special rules have left empty.
+// Complete fills in what the rules have left empty.
 func (a Advice) Complete(l *deliverylog.Log, m *messagelog.Message, violated model.InvariantID) Advice {
 	// If a rule knows the bug of a loop and names no line, the bug is in its settings or in its calls to the broker.
 	isOutsideRequests := l.OfLoop() && a.Remedy != ""
 	if a.Remedy == "" {
-		a = a.inGeneral(generalRemedy(l, violated))
+		a.Remedy = wording.CompareWith(patternOf(l))
+		a.isGeneral = true
 	}
 	if a.Line == "" && !isOutsideRequests {
 		a.Line = decidingLine(l, m, violated)
 	}
 	return a.withMissingTopic(l)
+}
+
+// patternOf returns the place in the manual that has right code of the same kind.
+func patternOf(l *deliverylog.Log) string {
+	switch {
+	case l.OfRelay():
+		return "patterns.md#outbox"
+	case l.Has(deliverylog.OfMiddleware):
+		return "patterns.md#idempotency-key"
+	case l.Has(deliverylog.OfKind):
+		return "events.md"
+	case l.Has(deliverylog.JobBegins):
+		return "jobs.md"
+	case l.Has(deliverylog.KeyedEffect):
+		return "patterns.md#provider-key"
+	case l.Has(deliverylog.EffectApplied):
+		return "patterns.md#claim-with-a-token"
+	}
+	return "patterns.md"
 }
 
 // withMissingTopic is for a loop that may only lack a topic which production has.
@@ -37,63 +58,13 @@ func (a Advice) withMissingTopic(l *deliverylog.Log) Advice {
 	return a.And(fmt.Sprintf("The loop asked for the topic %q, which the test's broker does not have.", l.Events[at].Detail))
 }
 
-func generalRemedy(l *deliverylog.Log, violated model.InvariantID) Advice {
-	causes := messagelog.CausesIn(l)
-	switch {
-	case violated == model.KeyOrderKept:
-		return Remedy("finish each message of a key before you begin the next one, also after an error.")
-	case violated == model.EveryCallReturns:
-		return Remedy("pass the context to everything that waits.")
-	case l.OfRelay():
-		return Remedy("publish only committed rows, mark a row only after the broker has confirmed it, and try again after each error.")
-	case violated == model.AtMostOneEffect:
-		return Remedy(remedyOfRepeat(l, causes))
-	case violated == model.NoLostEffect && l.OfLoop():
-		return Remedy("commit or acknowledge a message only after its effect, and try it again after each error.")
-	case violated == model.NoLostEffect:
-		return Remedy(remedyOfLoss(causes))
-	case causes.Include(model.CrashedWorker):
-		return Remedy("give each claim a lease, after which another worker takes the message over.").withSafeClaim()
-	}
-	return Remedy("release the claim after each failure, and give it a lease in case that fails, too. Acknowledge a message that is done.").withSafeClaim()
-}
-
-func remedyOfRepeat(l *deliverylog.Log, causes messagelog.Causes) string {
-	switch {
-	case causes.Include(model.ExpiredLease) && l.Has(deliverylog.EffectApplied):
-		return "let each write after the claim check that the claim is still yours. Save the result also if the key is free."
-	case causes.Include(model.ExpiredLease):
-		return "let each write after the claim check that the claim is still yours."
-	case causes.Include(model.Race) && !l.Has(deliverylog.Statement):
-		return "check and claim the message in one atomic step, such as under one mutex."
-	case causes.Include(model.Race):
-		return "check and claim the message in one atomic step, such as an INSERT under a unique index or SET NX."
-	case causes.Include(model.StoreError):
-		return "return an error if the store cannot say whether the message is new, and save the record in one transaction with the effect."
-	case causes.Include(model.Shutdown):
-		return "save the record in one transaction with the effect, or else with context.WithoutCancel."
-	case len(causes) > 0:
-		return "save the record in one transaction with the effect, or give the effect an idempotency key."
-	}
-	return "record each message under its own id, and keep that record for as long as the message can come again."
-}
-
-func remedyOfLoss(causes messagelog.Causes) string {
-	switch {
-	case slices.Equal(causes, messagelog.Causes{model.Race}):
-		return "change shared data in one statement or under a lock, and acknowledge a duplicate only when the work is done."
-	case len(causes) > 0:
-		return "mark and acknowledge a message only after its effect, and return each error."
-	}
-	return "acknowledge a message only after its effect, and skip it only if its whole id is marked as done."
-}
-
 // decidingLine returns the line of the step on which the verdict rests. For a repeat, that is the check before the last effect.
 // Otherwise it is the message's last step, after which the code acknowledged or refused it. It is never the effect's own call, so
-// code in memory has no such line.
+// code in memory has no such line. Nor is it a request that has only stored a job.
 func decidingLine(l *deliverylog.Log, m *messagelog.Message, violated model.InvariantID) string {
+	storesJob := deliveriesThatStoreJobs(l, m)
 	steps := slices.DeleteFunc(tell.Events(l), func(e messagelog.Step) bool {
-		canDecide := e.IsRequest() || e.What == deliverylog.StatusWritten
+		canDecide := (e.IsRequest() || e.What == deliverylog.StatusWritten) && !storesJob[messagelog.DeliveryOfEvent(&e)]
 		return !canDecide || e.Source == "" || e.IsUnowned || e.ControlsTransaction()
 	})
 	own := slices.DeleteFunc(slices.Clone(steps), func(e messagelog.Step) bool { return e.Message != m.Number || e.IsCheck })
@@ -103,6 +74,19 @@ func decidingLine(l *deliverylog.Log, m *messagelog.Message, violated model.Inva
 	}
 	again := slices.DeleteFunc(slices.Clone(own), func(e messagelog.Step) bool { return e.Delivery != wrong[0].Second.Of })
 	return cmp.Or(first(again).Source, messagelog.Last(own).Source)
+}
+
+func deliveriesThatStoreJobs(l *deliverylog.Log, m *messagelog.Message) map[messagelog.DeliveryID]bool {
+	if !l.Has(deliverylog.JobBegins) {
+		return nil
+	}
+	found := map[messagelog.DeliveryID]bool{}
+	for _, t := range tracesOf(m) {
+		if !t.IsJob && t.isClean() && t.changedData() {
+			found[messagelog.DeliveryID{Message: m.Number, Number: t.Events[0].Delivery}] = true
+		}
+	}
+	return found
 }
 
 // OnUnusualKey replaces the remedy for a message whose key some stores confuse with another one.

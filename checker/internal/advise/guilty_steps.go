@@ -82,3 +82,17 @@ func overwritingWrite(traces []trace) messagelog.Step {
 	}
 	return only(writes)
 }
+
+// firstOtherReply returns the request at which a delivery leaves the way of another one: the same request, with another reply.
+func (t trace) firstOtherReply(usual trace) messagelog.Step {
+	own, others := t.work(), usual.work()
+	for i := range min(len(own), len(others)) {
+		if own[i].Verb() != others[i].Verb() {
+			break
+		}
+		if own[i].Reply() != others[i].Reply() {
+			return own[i]
+		}
+	}
+	return messagelog.Step{}
+}

@@ -8,12 +8,66 @@ import (
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
+const remedyMarkInsideLock = "Mark the message as done before you release its lock."
+
+// adviseOnServerLock is for two deliveries that have asked an SQL server for the same lock, and still made the effect.
+func (r repetition) adviseOnServerLock() Advice {
+	earlier, later := r.a, r.b
+	if earlier.firstLock().At > later.firstLock().At {
+		earlier, later = later, earlier
+	}
+	held, lock := earlier.firstLock(), later.firstLock()
+	if !isStep(held) || !held.HasSameRequest(lock) {
+		return Advice{}
+	}
+	if check := r.lastCheck(); isStep(check) && check.At < r.b.firstLock().At {
+		return adviseOnCheckBeforeLock(check, lock)
+	}
+	isForSession := locksSession(&lock)
+	inside := Shows("Both workers were inside the lock of %s at once.", lock.QuotedRequest()).At(lock)
+	release := first(earlier.Where(func(e *messagelog.Step) bool {
+		endsTransaction := e.Transaction == held.Transaction && e.Writes != ""
+		return e.At >= held.At && (unlocksSession(e) || !isForSession && endsTransaction)
+	}))
+	switch {
+	case isOneOf(lock.Reply(), "1 row: NULL", "1 row: false", "1 row: 0"):
+		return inside.And("The server had not granted it.").So("Read the answer, and go on only if the lock is granted.")
+	case lock.Reply() == "0 rows":
+		return inside.So("A row that does not exist has no lock. Insert it first, or take an advisory lock.")
+	case !isForSession && lock.Transaction == 0:
+		return inside.So("Outside a transaction, that lock ends with its statement. Take it in the transaction that saves the record.")
+	case !isStep(release) || release.At > lock.At:
+		return inside.So("Lock the same name in each delivery of a message, and hold it on one connection.")
+	case earlier.Changes(release.At+1, messagelog.Never) != nil || earlier.commitsAfter(release):
+		return Shows("One worker sent %s before its record was saved.", release.QuotedRequest()).So(remedyMarkInsideLock).At(release)
+	}
+	return Advice{}
+}
+
+func adviseOnCheckBeforeLock(check, lock messagelog.Step) Advice {
+	return Shows("%s found nothing before its worker had the lock of %s.", check.QuotedRequest(), lock.QuotedRequest()).
+		So("Take the lock first, and ask and mark inside it.").At(check)
+}
+
+// firstLock returns the request with which a delivery has asked for an advisory lock or the lock of a row.
+func (t trace) firstLock() messagelog.Step {
+	return first(t.Where(func(e *messagelog.Step) bool {
+		text := strings.ToLower(e.Request())
+		locksRow := strings.Contains(text, " for update") && e.Verb() == "SELECT"
+		return e.IsRequest() && (locksSession(e) || locksRow || strings.Contains(text, "advisory_xact_lock("))
+	}))
+}
+
+func (t trace) commitsAfter(step messagelog.Step) bool {
+	return t.Where(func(e *messagelog.Step) bool { return e.At > step.At && commits(e) }) != nil
+}
+
 // adviseOnUnlockedRow is for two deliveries at once that decide by a row which exists, and then update it.
-func adviseOnUnlockedRow(a, b trace) Advice {
+func (r repetition) adviseOnUnlockedRow(a, b trace) Advice {
 	read, found := a.decidingRead()
 	otherRead, foundOther := b.decidingRead()
 	isSameRead := found && foundOther && read.HasSameRequest(otherRead)
-	if !isSameRead || a.hasDedupRecord() {
+	if !isSameRead || !r.second.Transaction || a.hasDedupRecord() {
 		return Advice{}
 	}
 	return Shows("Both workers read the same row with %s, and then updated it.", read.QuotedRequest()).

@@ -176,10 +176,22 @@ func (j *Loop) adviseOnCommit(m *messagelog.Message, commit deliverylog.Event, i
 	case !j.Acks && j.wasAskedToEnd(commit) && !hasKeptWork(m):
 		return Shows("The loop made that commit after its context had ended.").So(remedyAtReturn)
 	case now == messagelog.Unread || len(m.Deliveries) == 0:
-		return Shows("The log has no request and no call of the kit for this message.")
+		return j.adviseOnUnread(m, commit)
 	}
 	traces := tracesOf(m)
 	return adviseOnRetry(traces[len(traces)-1])
+}
+
+// adviseOnUnread is for a commit past a message that shows no work at all.
+func (j *Loop) adviseOnUnread(m *messagelog.Message, commit deliverylog.Event) Advice {
+	found := Shows("The loop has done no work for this message.")
+	last := messagelog.LastWorkBefore(messagelog.Steps(j.Log), commit)
+	isOfDuplicate := last.IsNoOpWrite() && !last.HasFailed() && last.Message > 0 && j.Messages[last.Message-1].CameAgain(commit.At)
+	if len(m.Deliveries) > 0 || !isOfDuplicate {
+		return found
+	}
+	return found.And("Right before that commit, " + last.QuotedRequest() + " had met a duplicate.").
+		So("After a duplicate, go on with the rest of the batch.").At(last)
 }
 
 // commitsUnread reports whether a commit names a message that nobody had begun. No order of commits would mend that.

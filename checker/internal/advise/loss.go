@@ -23,9 +23,13 @@ func OnLoss(m *messagelog.Message, l *deliverylog.Log, acknowledged *messagelog.
 	fault, failed := by.failure()
 	ofOwnRecord, metOwnRecord := adviseOnOwnRecord(l, by)
 	isOnlyDelivery := len(traces) == 1
+	dropped := dropOfPendingEntries(l)
 	switch {
 	case WasOnlyReplayed(m, missing):
 		return OnSharedKey(m)
+	case isStep(dropped):
+		return Shows("%s removed a consumer with its pending entries, so no worker could claim them.", dropped.QuotedRequest()).
+			So("Delete a consumer only when it has no pending entry.").At(dropped)
 	case slices.ContainsFunc(traces, func(t trace) bool { return t.IsJob }):
 		ofLostJob := adviseOnLostJob(traces).afterCrashOfJob(traces)
 		return cmp.Or(adviseOnOwnMark(traces), ofLostJob.And(adviseOnQueueKeys(l, traces).Facts))
@@ -39,7 +43,7 @@ func OnLoss(m *messagelog.Message, l *deliverylog.Log, acknowledged *messagelog.
 		return Shows("The message was refused again and again while its claim lasted, and was then skipped.").
 			So("If you limit the attempts, count only those that get the claim. Keep a message that you give up as a dead letter.")
 	case m.Kind != "": // the delivery need not be the one that lacks its effect
-		return Advice{}
+		return adviseOnOrder(l)
 	case by.Has(deliverylog.Retried):
 		return adviseOnRetry(by)
 	case by.Has(deliverylog.EffectWritten) && !by.Has(deliverylog.CommittedEffect) && !m.Half:

@@ -121,3 +121,10 @@ func (a Advice) afterCrashOfJob(traces []trace) Advice {
 	}
 	return a.So("Keep a job stored until its effect is done, and let another worker take it after a lease.")
 }
+
+// dropOfPendingEntries finds an XGROUP DELCONSUMER that has thrown entries of a stream away. Its reply counts them.
+func dropOfPendingEntries(l *deliverylog.Log) messagelog.Step {
+	return first(slices.DeleteFunc(messagelog.Steps(l), func(e messagelog.Step) bool {
+		return !e.IsRequest() || !e.HasWord("DELCONSUMER") || e.FoundNothing()
+	}))
+}

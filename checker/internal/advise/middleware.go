@@ -1,6 +1,7 @@
 package advise
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,8 +17,7 @@ import (
 func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) Advice {
 	l := m.Facts.Log
 	if l.Has(deliverylog.ReusedKey) {
-		return Remedy("Put the user and the whole path into the record's key. Save a hash of the body, and answer 422 if a duplicate has another one.").
-			At(first(tracesOf(m)[0].work()))
+		return adviseOnReusedKey(l)
 	}
 	if repeats, _ := m.Repeats(l.Lease); violated == model.AtMostOneEffect && repeats != nil {
 		if found, explains := adviseOnMissingSave(m, repeats[0]); explains {
@@ -41,13 +41,34 @@ func OnMiddleware(a Advice, m *messagelog.Message, violated model.InvariantID) A
 	}
 	a.Facts = tell.InWordsOfHTTP(a.Facts)
 	a.Remedy = tell.InWordsOfHTTP(a.Remedy)
-	switch {
-	case a.Remedy != "":
-		return a
-	case violated == model.DoneStaysDone:
+	if a.Remedy == "" && violated == model.DoneStaysDone {
 		return a.So("Save the status, the Content-Type and all bytes of the body in one write, under the whole key. Until then, answer 409 to a duplicate.")
 	}
-	return a.inGeneral(remedyOfMiddleware(l, violated))
+	return a
+}
+
+// adviseOnReusedKey blames the request at which a request with a known key leaves the way of the first one.
+func adviseOnReusedKey(l *deliverylog.Log) Advice {
+	var traces []trace
+	for _, m := range messagelog.Read(l) {
+		traces = append(traces, tracesOf(m)...)
+	}
+	slices.SortFunc(traces, func(a, b trace) int { return cmp.Compare(a.Begun, b.Begun) })
+	reuse := l.Events[slices.IndexFunc(l.Events, func(e deliverylog.Event) bool { return e.What == deliverylog.ReusedKey })]
+	var hit messagelog.Step
+	for _, t := range traces[1:] {
+		if !isStep(hit) {
+			hit = t.firstOtherReply(traces[0])
+		}
+	}
+	found := Remedy("Let a request meet only the records of its own " + reuse.Detail + ", by their key or by a condition.")
+	if reuse.Detail == "body" {
+		found = Remedy("Compare a hash of the body with the saved one, and answer 422 if they differ.")
+	}
+	if !isStep(hit) {
+		return found
+	}
+	return found.And(hit.QuotedRequest() + " met the record of the other " + reuse.Detail + ".").At(hit)
 }
 
 func (t trace) isAcknowledgedByRefusal() bool {
@@ -102,21 +123,4 @@ func hasOneServer(l *deliverylog.Log) bool {
 	return slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool {
 		return e.What == deliverylog.OfMiddleware && e.Detail == deliverylog.InSameProcess
 	})
-}
-
-func remedyOfMiddleware(l *deliverylog.Log, violated model.InvariantID) Advice {
-	causes := messagelog.CausesIn(l)
-	switch {
-	case violated == model.NoLostEffect:
-		return Remedy("answer with a 2xx only if the endpoint has succeeded for this key. Answer 409 while it is at work, and 503 if the store fails.").
-			withSafeClaim()
-	case violated == model.EveryMessageEnds:
-		return Remedy("release the claim with defer and context.WithoutCancel if the endpoint fails, and give it a short lease in case that fails, too.").
-			withSafeClaim()
-	case violated != model.AtMostOneEffect, causes.Include(model.ExpiredLease), causes.Include(model.Race):
-		return Remedy(tell.InWordsOfHTTP(generalRemedy(l, violated).Remedy))
-	case causes.Include(model.StoreError):
-		return Remedy("answer 503 if the store cannot say whether the key is new, and never release a key whose response may be saved.")
-	}
-	return Remedy("save each response that follows an effect, with context.WithoutCancel, and keep it for as long as a client may retry.")
 }

@@ -1,7 +1,6 @@
 package advise
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -114,64 +113,4 @@ func (r repetition) takeover() messagelog.Step {
 		}
 	}
 	return messagelog.Step{}
-}
-
-// adviseOnRacingChecks is for two overlapping deliveries that met no fault and no expired claim.
-func (r repetition) adviseOnRacingChecks(a, b trace) Advice {
-	both := r.howBothPassed()
-	isSQL := b.Requests() == nil || slices.ContainsFunc(b.Requests(), func(e messagelog.Step) bool { return e.IsSQL() })
-	unwatched, isUnwatched := a.transactionBesideWatch()
-	switch {
-	case isUnwatched:
-		return Shows("%s went over another connection than WATCH, so the watch guarded nothing.", unwatched.QuotedRequest()).
-			So("Send MULTI and EXEC through the connection that watches the key, and not through the pool.").At(unwatched)
-	case both.Remedy != "":
-		return both
-	case !r.second.Transaction:
-		return both.So("Claim the message before the work, in one atomic step. If you take a lock, ask and mark inside it.").withSafeClaim()
-	case r.deletion(a) != nil || r.deletion(b) != nil:
-		return both.At(messagelog.Step{})
-	case isSQL:
-		insertsFirst := both.So("Insert the record first, in the effect's transaction, and stop if that inserts nothing: " +
-			"a unique key makes the second worker wait.")
-		return cmp.Or(adviseOnUnlockedRow(a, b), insertsFirst)
-	}
-	return both.So("Check and write in one atomic step: a script, or a transaction that watches the key before it reads it.")
-}
-
-// howBothPassed names the request that should have stopped the delivery with the second effect. It has a remedy only for an early unlock.
-func (r repetition) howBothPassed() Advice {
-	both := Shows("Both workers passed the dedup check.")
-	writes := slices.Concat(r.a.Changes(0, messagelog.Never), r.b.Changes(0, messagelog.Never))
-	beforeEffect := func(holds func(*messagelog.Step) bool) messagelog.Step {
-		return messagelog.Last(r.b.Where(func(e *messagelog.Step) bool {
-			isEarlierRequest := e.IsRequest() && e.At < r.second.At
-			return isEarlierRequest && e.TouchesAny(writes) && holds(e)
-		}))
-	}
-	refused := beforeEffect((*messagelog.Step).IsNoOpWrite)
-	lock := beforeEffect(func(e *messagelog.Step) bool { return e.IsChange() && !r.second.Transaction })
-	check := beforeEffect(func(e *messagelog.Step) bool { return !e.IsChange() && e.Table() == "" && e.FoundNothing() })
-	release := first(r.a.Where(func(e *messagelog.Step) bool {
-		isBetween := r.first.At < e.At && e.At < lock.At
-		return e.IsChange() && isBetween && e.Touches(lock)
-	}))
-	waited := r.b.writeAfterWait()
-	switch {
-	case isStep(waited) && slices.ContainsFunc(r.twice, waited.HasSameRequest) && waited.HasWord("EXISTS"):
-		return both.And(waited.QuotedRequest() + " waited for a lock, and then checked the data as it was before the wait.").At(waited)
-	case isStep(refused):
-		return both.And(refused.QuotedRequest() + " changed nothing for one of them, which went on all the same.").At(refused)
-	case isStep(check) && isStep(release) && lock.At < check.At:
-		early := both.And("One had sent " + release.QuotedRequest() + " before the other one could see that it was done.").At(release)
-		if r.a.Changes(release.At+1, messagelog.Never) == nil { // no mark came later, so it may lie under another key
-			return early
-		}
-		return early.So("Mark the message as done before you release its lock.")
-	case isStep(check) && isStep(lock) && lock.At < check.At:
-		return both // the check came under a lock that both have held
-	case isStep(check):
-		return both.And(check.QuotedRequest() + " found nothing, and the other worker's write came after it.").At(check)
-	}
-	return both
 }

@@ -30,7 +30,8 @@ type repetition struct {
 func OnRepeat(m *messagelog.Message, l *deliverylog.Log, r messagelog.Repeat) Advice {
 	switch {
 	case r.Second.Keyed:
-		return Shows("The provider got the effect under two idempotency keys.").So("Derive the key from the message alone.").At(callOf(l, r.Second))
+		return Shows("The provider got the effect under two idempotency keys.").
+			So("Derive the key from the message alone, or send the one that the first delivery has stored.").At(callOf(l, r.Second))
 	case r.First.LacksKey:
 		return Shows("The provider honours idempotency keys, and got none.").
 			So("Send one that is derived from the message alone. If this request cannot have one, say so with Provider.Keyless.").At(callOf(l, r.First))
@@ -51,7 +52,10 @@ func OnResult(m *messagelog.Message, l *deliverylog.Log) Advice {
 	if len(writers) > 2 {
 		writers = closestPair(writers)
 	}
-	if len(writers) == 0 || m.Kind != "" {
+	if m.Kind != "" {
+		return adviseOnOrder(l)
+	}
+	if len(writers) == 0 {
 		return Advice{}
 	}
 	a, b := writers[0], writers[len(writers)-1]
@@ -328,8 +332,12 @@ func (r repetition) adviseOnCleanDuplicate() Advice {
 		return Shows("The first delivery sent %s, and the duplicate went the way of a new message.", r.deletion(a)[0].QuotedRequest())
 	case hasWaited:
 		delay := (b.Begun - a.Returned).Round(100 * time.Millisecond)
-		return Shows("The duplicate came %v later, and went the way of a new message.", delay).
-			So("Remember a message that is done for as long as your broker may repeat it.").At(r.expiringMark())
+		found := Shows("The duplicate came %v later, and went the way of a new message.", delay)
+		if claim := r.repeatedClaim(); claim.HasWord("UPDATE") && delay <= 2*r.log.Lease {
+			return found.And(claim.QuotedRequest() + " granted it once the lease was over.").
+				So("Let that statement refuse a message that is done, for as long as your broker may repeat it.").At(claim)
+		}
+		return found.So("Remember a message that is done for as long as your broker may repeat it.").At(r.expiringMark())
 	case isExternalInLoop && r.log.Has(deliverylog.ContextEnded) && a.changedData():
 		return Advice{}
 	}

@@ -66,7 +66,7 @@ func recordedLog(t *testing.T, name string) *deliverylog.Log {
 	return l
 }
 
-func hasSpecialRemedy(r checker.Reason) bool { return !strings.HasPrefix(r.Advice, "In general, ") }
+func hasSpecialRemedy(r checker.Reason) bool { return !r.AdviceIsGeneral }
 
 func TestAdviceFitsItsLog(t *testing.T) {
 	for name, want := range recordedAdvice() {

@@ -78,7 +78,7 @@ func TestChatterIsFolded(t *testing.T) {
 			t.Errorf("%s: want %d statements folded:\n%s", name, c.folded, text)
 		}
 		statements := strings.Count(l.Print(), " statement ")
-		if shown := strings.Count(text, " → "); shown != statements-c.folded {
+		if shown := strings.Count(text, " → ") + strings.Count(text, ": BEGIN\n") + strings.Count(text, ": COMMIT\n"); shown != statements-c.folded {
 			t.Errorf("%s: %d of %d statements are shown:\n%s", name, shown, statements, text)
 		}
 		onPage := 0

@@ -221,3 +221,10 @@ func (e *Step) Line() string {
 }
 
 func isOneOf[T comparable](value T, options ...T) bool { return slices.Contains(options, value) }
+
+// LastWorkBefore returns the last request of a consumer before its commit, apart from the end of a transaction.
+func LastWorkBefore(steps []Step, commit deliverylog.Event) Step {
+	return Last(slices.DeleteFunc(slices.Clone(steps), func(e Step) bool {
+		return e.Worker != commit.Worker || e.At > commit.At || !e.IsRequest() || e.ControlsTransaction()
+	}))
+}

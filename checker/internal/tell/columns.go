@@ -46,16 +46,28 @@ func (c columns) start(worker int) int {
 	return len(margin) + len(wording.EvidenceMark) + c.time + len("  ") + c.source + max(0, worker-1)*c.worker
 }
 
-// shortSource leaves out the file of the line to look at, because the text below the picture names it.
-func shortSource(source, blamed string) string {
-	file := blamed[:strings.LastIndex(blamed, ":")+1]
-	if line, isInFile := strings.CutPrefix(source, file); isInFile && file != "" {
-		return ":" + wording.Printable(line)
+// fileOf returns the file of a line such as "billing/charge.go:17".
+func fileOf(source string) string { return source[:max(0, strings.LastIndex(source, ":"))] }
+
+// withShortSources leaves only the number of each line if all are in one file, and returns that file's name.
+func withShortSources(rows []row) (file string) {
+	var files []string
+	for _, r := range rows {
+		if r.source != "" {
+			files = wording.AppendNew(files, fileOf(r.source))
+		}
 	}
-	return wording.ShortSource(source)
+	if len(files) == 1 {
+		file = wording.ShortSource(files[0])
+	}
+	for i := range rows {
+		rows[i].source = strings.TrimPrefix(wording.ShortSource(rows[i].source), file)
+	}
+	return file
 }
 
 func drawRows(b *strings.Builder, rows []row, who string) {
+	file := withShortSources(rows)
 	c := columns{time: leastTimeWidth}
 	var workers []int
 	for _, r := range rows {
@@ -75,7 +87,11 @@ func drawRows(b *strings.Builder, rows []row, who string) {
 	for _, worker := range workers {
 		head += fmt.Sprintf("%-*s", c.worker, fmt.Sprint(who, " ", worker))
 	}
-	b.WriteString(strings.TrimRight(head, " ") + "\n")
+	head = strings.TrimRight(head, " ")
+	if file != "" {
+		head += "   (lines of " + file + ")"
+	}
+	b.WriteString(head + "\n")
 	for _, r := range withoutMiddle(rows) {
 		c.draw(b, r, slices.Index(workers, r.worker)+1)
 	}

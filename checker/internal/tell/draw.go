@@ -22,18 +22,22 @@ func DrawStory(l *deliverylog.Log, reason *Violation) string {
 	var b strings.Builder
 	story := storyOf(l, reason)
 	markEvidence(story, l, reason)
-	drawDeliveries(&b, shorten(foldChatter(story, reason)), who, reason.Source)
+	story = withoutAftermath(story, reason)
+	drawDeliveries(&b, shorten(withoutObvious(foldChatter(story, reason))), who, reason.Source)
 	countCommitted(&b, eventsOf(l, reason.MessageID))
 	return b.String()
 }
 
-// longestStatement is how much the text shows of one. The page has all of it.
-const longestStatement = 280
-
 func drawDeliveries(b *strings.Builder, events []messagelog.Step, who, blamed string) {
+	var texts []string
+	for _, e := range events {
+		texts = append(texts, e.Text)
+	}
+	statements := newSpeller(texts)
 	var rows []row
-	for i := range events {
-		rows = append(rows, rowOfEvent(&events[i], blamed))
+	for _, e := range events {
+		e.Text = statements.spell(e.Text)
+		rows = append(rows, rowOfEvent(e, blamed))
 	}
 	drawRows(b, rows, who)
 	if legend := legendOf(events); legend != "" {
@@ -76,30 +80,30 @@ func legendOf(events []messagelog.Step) string {
 	return strings.Join(names, "; ")
 }
 
-func rowOfEvent(e *messagelog.Step, blamed string) row {
+func rowOfEvent(e messagelog.Step, blamed string) row {
 	r := row{
 		at:          fmt.Sprintf("%d ms", e.At.Round(time.Millisecond).Milliseconds()),
 		worker:      e.Worker,
-		source:      shortSource(e.Source, blamed),
+		source:      e.Source,
 		isEvidence:  e.IsEvidence,
 		mustBeShown: e.IsEffect || e.IsWrong || e.IsEvidence,
 	}
-	if e.At >= time.Minute {
+	if e.At >= 10*time.Second {
 		r.at = e.At.Round(time.Second).String()
 	}
-	isInOtherFile := blamed != "" && !strings.HasPrefix(r.source, ":")
-	if isInOtherFile && !e.IsRequest() && !e.IsEvidence { // the test's call of the effect would only widen each row
+	if blamed != "" && fileOf(e.Source) != fileOf(blamed) && !e.IsRequest() && !e.IsEvidence { // the test's call of the effect would only widen each row
 		r.source = ""
 	}
 	if e.What == deliverylog.TimePasses { // for all workers
 		r.worker = 0
 	}
-	shown := *e
-	shown.Text = wording.ShortTo(e.Text, longestStatement/2)
-	if e.Folds > 0 {
-		shown.Text = "… " + shown.Text
+	if e.What == deliverylog.WaitsForLock && e.Source != "" { // the statement follows with its reply
+		e.Text = "waits for a lock"
 	}
-	shown.Remark = unbroken(e.Remark)
-	r.text = shown.Line()
+	if e.Folds > 0 {
+		e.Text = "… " + e.Text
+	}
+	e.Remark = unbroken(e.Remark)
+	r.text = e.Line()
 	return r
 }

@@ -167,7 +167,7 @@ func tellOffsets(l *deliverylog.Log, told []messagelog.Step) {
 
 func tell(e *deliverylog.Event, words map[deliverylog.Step]string) string {
 	if e.Detail == deliverylog.EndOfTest { // no crash of the plan
-		return "is stopped: end of the test"
+		return "is stopped by the kit"
 	}
 	text := words[e.What]
 	if e.What.HasOffset() {

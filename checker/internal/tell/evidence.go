@@ -66,9 +66,7 @@ func repeatedWrites(story []messagelog.Step, l *deliverylog.Log, message string)
 		return e.What == deliverylog.ResultBeyond && wording.MessageName(e.Message) == message
 	})
 	if beyond < 0 {
-		return slices.DeleteFunc(changes, func(e messagelog.Step) bool {
-			return !strings.Contains(e.Request(), "effectonce.effects") && !e.HasWord("effectonce_effects") // of m.ApplyTx
-		})
+		return slices.DeleteFunc(changes, func(e messagelog.Step) bool { return !writesKitsEffect(e.Request()) })
 	}
 	var twice []messagelog.Step
 	for i, e := range changes {

@@ -72,6 +72,11 @@ func messagesThatMatter(told []messagelog.Step, all []*messagelog.Message, messa
 			matters[e.Message] = true
 		}
 	}
+	if passed >= 0 && len(all[told[passed].Message-1].Deliveries) == 0 { // the work before that commit was for another message
+		if last := messagelog.LastWorkBefore(told, told[passed].Event); last.Message > 0 {
+			matters[last.Message] = true
+		}
+	}
 	return matters
 }
 

@@ -24,7 +24,7 @@ func TermsOf(l *deliverylog.Log) Terms {
 	}
 	neutral := deliverylog.BrokerWords{
 		Topic:       "topic",
-		SessionOver: "its session runs out",
+		SessionOver: "misses the session timeout, and loses its partitions",
 		AfterFailure: "An error does not bring a message back: the next commit passes it. " +
 			"End the loop at the error, retry the message, or move it to a dead-letter topic before the next one. " +
 			"A retry must not take the failed attempt for a finished one.",

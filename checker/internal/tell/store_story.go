@@ -3,6 +3,7 @@ package tell
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,13 +40,18 @@ type storeStory struct {
 	faults []int                // that a row has named
 	open   []*history.Operation // the claims that were granted, and whose lease has not ended yet
 
-	spelledOut map[string]int // the first call that has sent each long request
+	speller *speller
 }
 
 // DrawCalls returns the steps of a store's violation as a picture, with one column for each worker. It also returns the violation's
 // sentence without what the picture says, and with the picture's names for the calls.
 func DrawCalls(h *history.History, v *StoreViolation) (picture, sentence string) {
-	s := &storeStory{StoreViolation: v, calls: v.shown(h), spelledOut: map[string]int{}}
+	s := &storeStory{StoreViolation: v, calls: v.shown(h)}
+	var texts []string
+	for _, statement := range v.Statements {
+		texts = append(texts, statement.Text)
+	}
+	s.speller = newSpeller(texts)
 	s.words = newCallWords(h, s.calls, v.Fields)
 	s.addCalls()
 	var b strings.Builder
@@ -103,12 +109,18 @@ func (s *storeStory) addCalls() {
 	}
 }
 
+// plainBegin matches the start of a transaction without options. Its other statements name it.
+var plainBegin = regexp.MustCompile(`(?i)tx\d+: (begin|start transaction) → (BEGIN|OK)`)
+
 // fewStatements fit on a screen with the rest of their finding.
 const fewStatements = 4
 
 // shownStatements leaves out those of the other calls if there are many, one call is to blame, and no requests were interleaved.
 func (s *storeStory) shownStatements() []StoreStatement {
-	all := slices.DeleteFunc(slices.Clone(s.Statements), func(w StoreStatement) bool { return s.call(w.Operation) == nil })
+	all := slices.DeleteFunc(slices.Clone(s.Statements), func(w StoreStatement) bool {
+		o := s.call(w.Operation)
+		return o == nil || o.Fault == 0 && plainBegin.MatchString(w.Text)
+	})
 	isInOrder := slices.IsSortedFunc(all, func(a, b StoreStatement) int { return cmp.Compare(a.Operation, b.Operation) })
 	if len(all) <= fewStatements || s.Source == "" || !isInOrder {
 		return all
@@ -132,26 +144,11 @@ func (s *storeStory) call(id int) *history.Operation {
 
 func (s *storeStory) addStatement(w StoreStatement) {
 	o := s.call(w.Operation)
-	text := s.words.name(o) + ": " + wording.Printable(wording.ShortTo(s.withoutRepeat(w), longestStatement/2))
-	s.add(o, row{source: shortSource(w.Source, s.Source), text: text, isEvidence: w.IsEvidence, mustBeShown: w.IsEvidence})
-}
-
-// longRequest takes more than two lines of a worker's column.
-const longRequest = 120
-
-// withoutRepeat spells out a long request only once.
-func (s *storeStory) withoutRepeat(w StoreStatement) string {
-	request, reply, hasReply := strings.Cut(w.Text, " → ")
-	if !hasReply || len(request) <= longRequest {
-		return w.Text
+	text := s.words.name(o) + ": " + wording.Printable(s.speller.spell(w.Text))
+	if writesKitsEffect(w.Text) && fileOf(w.Source) != fileOf(s.Source) {
+		w.Source = "" // the test's file would only widen each row
 	}
-	first, isRepeat := s.spelledOut[request]
-	if !isRepeat {
-		s.spelledOut[request] = w.Operation
-		return w.Text
-	}
-	verb, _, _ := strings.Cut(request, " ")
-	return fmt.Sprintf("the same %s as in #%d → %s", verb, first, reply)
+	s.add(o, row{source: w.Source, text: text, isEvidence: w.IsEvidence, mustBeShown: w.IsEvidence})
 }
 
 func (s *storeStory) addAnswer(o *history.Operation) {

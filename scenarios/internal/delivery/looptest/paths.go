@@ -108,9 +108,11 @@ func (s *suite) scenesOfBranches() (scenes []playscenes.Scene) {
 }
 
 func (s *suite) requestPlaces(p path) (places []playscenes.Place) {
+	var names []plan.RequestName
 	for _, r := range p.requests {
+		names = append(names, r.name)
 		place := playscenes.Place{
-			Name: fmt.Sprint("request ", r.number, p.name), Words: s.wordsOf(r.number, r.name), Number: r.number, Errors: r.errors,
+			Name: s.NameOfLast(names) + p.name, Words: s.wordsOf(r.number, r.name), Number: r.number, Errors: r.errors,
 		}
 		if why, isKnown := s.whyNoTimeout.Load(r.name.Kind); isKnown {
 			place.WhyNoTimeout = why.(string)

@@ -128,9 +128,11 @@ func (o *Oracle) checkChange(t, start table) error {
 		return fmt.Errorf("the watch %s sees no change after a clean delivery outside its mask (%s); "+
 			"watch a value that is the same in each run, such as the days between two times", t.watch, o.mask)
 	}
-	return fmt.Errorf("the watch %s (%s) sees no change after a clean delivery: it returns %s before and after; "+
-		"check the query, the message and your code's errors, or give scenarios.DeferredWork enough time if a job does the work later", t.watch, strings.Join(t.Columns, ", "), t.describe(t))
+	return fmt.Errorf("the watch %s (%s) %w: it returns %s before and after", t.watch, strings.Join(t.Columns, ", "), ErrNoChange, t.describe(t))
 }
+
+// ErrNoChange is part of the error for a watch that shows no effect.
+var ErrNoChange = errors.New("sees no change after a clean delivery")
 
 const toRestore = "give the kit the rights to restore each table, and leave out triggers that it cannot switch off"
 

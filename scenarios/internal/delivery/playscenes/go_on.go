@@ -90,7 +90,7 @@ func (s *Series) findFurther(ctx context.Context) (ending string) {
 		case limited.Err() != nil && !hasPlayedScenes:
 			return "The time ended before each fault was tried, so there may be further bugs."
 		case limited.Err() != nil:
-			return "Each fault was tried. A larger Budget tries more races."
+			return "Apart from that, the run found nothing before its time was over. A larger Budget tries more races."
 		case err != nil:
 			return "The run could not go on: " + err.Error()
 		case failure == nil:

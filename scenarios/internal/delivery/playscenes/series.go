@@ -309,7 +309,12 @@ func (s *Series) RunScenes(ctx context.Context) (checker.Report, error) {
 // playScenes plays scenes in batches, and returns the one that shows the mistake best. Those without a fault come first: they take
 // no time, and find most mistakes. The others run side by side.
 func (s *Series) playScenes(ctx context.Context, batches [][]Scene, onWait OnWait) (unconfirmed *Outcome, err error) {
-	for _, batch := range batches {
+	phase := "trying faults"
+	if onWait == WaitsInPlace {
+		phase = "awaiting the scenes with a pause in real time"
+	}
+	for i, batch := range batches {
+		activity.Of(ctx).EnterScenes(phase, len(slices.Concat(batches[i:]...)))
 		failed, err := s.playBatch(ctx, s.withoutSlowScenes(batch), onWait)
 		switch {
 		case err != nil:
@@ -326,11 +331,6 @@ func (s *Series) playScenes(ctx context.Context, batches [][]Scene, onWait OnWai
 
 // playBatch plays scenes side by side, and then gives further runs to those that have proved nothing. It returns the first failure.
 func (s *Series) playBatch(ctx context.Context, batch []Scene, onWait OnWait) (*Outcome, error) {
-	phase := fmt.Sprintf("trying faults, %d passed", len(s.report.HandWritten))
-	if onWait == WaitsInPlace {
-		phase = "awaiting the scenes with a pause in real time"
-	}
-	activity.Of(ctx).EnterScenes(phase, len(batch))
 	outcomes, err := s.play(ctx, batch, onWait)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package relaytest_test
 import (
 	"context"
 	"database/sql"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -171,10 +172,10 @@ func TestSettings(t *testing.T) {
 func TestFaultFindsItsRequestAndStatement(t *testing.T) {
 	testlevel.CI(t, "it plays plans against a broker")
 	t.Parallel()
-	const scene = "the database failed request 1 after a publish at its statement 2 (DELETE)"
+	isScene := regexp.MustCompile(`^the database failed ".+" after a publish at its statement 2 \(DELETE\)$`).MatchString
 	r := testharness.Explore(t, onKafka(t, outbox{variant: marksInBatch}), testharness.OnlyScenes("statement"))
-	if !slices.Contains(r.HandWritten, scene) {
-		t.Errorf("%s with the scenes %q; want %q", r.Verdict, r.HandWritten, scene)
+	if !slices.ContainsFunc(r.HandWritten, isScene) {
+		t.Errorf("%s with the scenes %q; want one at the second statement", r.Verdict, r.HandWritten)
 	}
 }
 

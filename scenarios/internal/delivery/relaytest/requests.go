@@ -111,15 +111,17 @@ func (s *suite) atPlaces() []playscenes.Scene {
 	publish := playscenes.Place{Name: "a publish", Number: 1, IsEffect: true, Need: playscenes.Required}
 	return slices.Concat(
 		sweep(backlog+"; delivery-fault k2 ", []playscenes.Place{publish}),
-		sweep("write k1; write k2; delivery-fault k1 ", placesOf(s.requests, " after a publish")),
-		sweep(refusesFirst+"; delivery-fault k1 ", placesOf(s.afterRefusal, " after a refused publish")),
+		sweep("write k1; write k2; delivery-fault k1 ", s.placesOf(s.requests, " after a publish")),
+		sweep(refusesFirst+"; delivery-fault k1 ", s.placesOf(s.afterRefusal, " after a refused publish")),
 	)
 }
 
-func placesOf(requests []request, path string) (places []playscenes.Place) {
+func (s *suite) placesOf(requests []request, path string) (places []playscenes.Place) {
+	var names []plan.RequestName
 	for i, r := range requests {
+		names = append(names, r.name)
 		places = append(places, playscenes.Place{
-			Name: fmt.Sprint("request ", i+1, path), Words: fmt.Sprintf("request=%d sent=%s", i+1, r.name), Number: i + 1, Errors: r.errors,
+			Name: s.NameOfLast(names) + path, Words: fmt.Sprintf("request=%d sent=%s", i+1, r.name), Number: i + 1, Errors: r.errors,
 			WhyNoTimeout: r.whyNoTimeout,
 		})
 	}

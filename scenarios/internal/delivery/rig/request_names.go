@@ -2,6 +2,7 @@ package rig
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,7 +21,29 @@ func (seen RequestNames) Next(in *Run, r *proxy.Request) plan.RequestName {
 	verb, _, _ := strings.Cut(text, " ")
 	kind := plan.KindOf(verb, strings.ReplaceAll(statement.Kind(r), in.Lane.Namespace, ""))
 	seen[kind]++
+	if seen[kind] == 1 {
+		in.rig.statementNames.Store(kind, statement.Name(r))
+	}
 	return plan.RequestName{Kind: kind, Nth: seen[kind]}
+}
+
+// NameOfLast names the last request of a list as the steps of a failure show it, such as "INSERT INTO inbox".
+func (r *Rig) NameOfLast(requests []plan.RequestName) string {
+	nameOf := func(request plan.RequestName) string {
+		name, _ := r.statementNames.Load(request.Kind)
+		return fmt.Sprintf("%q", name)
+	}
+	name := nameOf(requests[len(requests)-1])
+	times := 0
+	for _, request := range requests {
+		if nameOf(request) == name {
+			times++
+		}
+	}
+	if times > 1 {
+		return fmt.Sprintf("%s number %d", name, times)
+	}
+	return name
 }
 
 // Aim is what has become of a step with a fault at a request.

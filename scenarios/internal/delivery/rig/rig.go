@@ -35,6 +35,8 @@ type Rig struct {
 	PlansAtOnce int
 	// PlansHavePools says that a plan takes more connections than that of a handler.
 	PlansHavePools bool
+
+	statementNames sync.Map // by the kind of a request
 	// InsteadOfPlans replaces the plans of a test that only wants to know the code, or to play its scenes. It is nil for a whole test.
 	InsteadOfPlans func(*playscenes.Series) (checker.Report, error)
 	// TestsHandler is [playscenes.Series.OfHandler].

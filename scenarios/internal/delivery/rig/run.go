@@ -119,6 +119,7 @@ func (r *Run) AddStop(e deliverylog.Event, seen instance.Event) {
 	e.What, e.Detail = seen.What, seen.Detail
 	if seen.What == deliverylog.Statement && seen.Stop != nil { // a request to a provider has no stop
 		r.numbers.Describe(&e, seen.Stop)
+		r.rig.firstSender.CompareAndSwap(nil, r)
 		r.rig.noteRequest(seen.Stop.Request)
 		r.noteReads(seen.Stop.Request.Text)
 		if seen.Stop.Request.Protocol != proxy.Redis {

@@ -12,10 +12,12 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // Clean is [observe.Oracle.Clean], in a lane in which no other plan runs.
@@ -29,8 +31,9 @@ type watch struct {
 	oracle observe.Oracle
 	limit  string // why no pass is possible
 
-	renewsUnseen  atomic.Bool // see [Run.noticeForgetting]
-	tablesInDoubt sync.Map    // by name; see [Rig.askAboutRow]
+	firstSender   atomic.Pointer[Run] // the first run in which the code has sent a request
+	renewsUnseen  atomic.Bool         // see [Run.noticeForgetting]
+	tablesInDoubt sync.Map            // by name; see [Rig.askAboutRow]
 }
 
 // Watches reports whether the test has a watching query.
@@ -53,7 +56,11 @@ func (r *Rig) LearnWatches(ctx context.Context, clean Clean, orders ...[]int) er
 		if orders != nil {
 			o.Events = &observe.Events{Orders: orders, Expected: r.Config.Expected}
 		}
-		if err := o.Learn(ctx, r.Name); err != nil {
+		err := o.Learn(ctx, r.Name)
+		if errors.Is(err, observe.ErrNoChange) {
+			return fmt.Errorf("%w. %s", err, r.explainNoChange())
+		}
+		if err != nil {
 			return err
 		}
 		if unknown := observe.Without(r.Config.OnlyFirstChanges, o.Watches()); len(unknown) > 0 {
@@ -61,6 +68,24 @@ func (r *Rig) LearnWatches(ctx context.Context, clean Clean, orders ...[]int) er
 		}
 		return nil
 	})
+}
+
+// explainNoChange shows what the code has sent for its first message, because either the code or the watch can be wrong.
+func (r *Rig) explainNoChange() string {
+	const causes = "If the effect's write is missing, check your code, its errors and the message. If it is there, check the watch. " +
+		"If a job does the work later, give scenarios.DeferredWork enough time."
+	run := r.firstSender.Load()
+	if run == nil {
+		return "The code has sent no request. " + causes
+	}
+	log := deliverylog.Log{Events: Locked(&run.Mu, func() []deliverylog.Event { return slices.Clone(run.Events) })}
+	text := "The first delivery has sent:\n"
+	for _, e := range checker.TellDeliveries(&log) {
+		if e.What == deliverylog.Statement && e.Message == 1 && e.Delivery == 1 {
+			text += "    " + secrets.Hide(e.Line()) + "\n"
+		}
+	}
+	return text + causes
 }
 
 // LearnDrift finds out whether the clean results depend on time. Plans with these numbers of messages need more of them then.

@@ -56,7 +56,7 @@ func Of(ctx context.Context) *Meter {
 // Enter begins a phase, such as "measuring the lease".
 func (m *Meter) Enter(phase string) { m.EnterScenes(phase, 0) }
 
-// EnterScenes begins a phase that plays so many scenes.
+// EnterScenes begins a phase that has so many scenes left.
 func (m *Meter) EnterScenes(phase string, scenes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -172,15 +172,14 @@ func (m *Meter) StartTime() time.Duration {
 	return m.startTime
 }
 
-// String has the time, the phase, the counts, and the oldest wait.
+// String has the time, the phase, how much of it is left, and the oldest wait.
 func (m *Meter) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts := []string{time.Since(m.began).Round(time.Second).String(), m.phase}
 	if m.scenes > 0 {
-		parts = append(parts, fmt.Sprintf("%d of %d done in this batch", m.played, m.scenes))
-	}
-	if m.runs > 0 {
+		parts = append(parts, fmt.Sprint("scenes left: ", m.scenes-m.played))
+	} else if m.runs > 0 { // the phase does not know its end
 		parts = append(parts, fmt.Sprint("runs: ", m.runs))
 	}
 	if m.starts > 0 {

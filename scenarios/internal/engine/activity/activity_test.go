@@ -51,8 +51,8 @@ func TestScenesCountInTheirPhase(t *testing.T) {
 		meter.Enter("playing random plans")
 		meter.CountScene()
 		lines = append(lines, meter.String())
-		const last = "0s, playing scenes, 2 of 2 done in this batch"
-		want := []string{"0s, playing scenes, 1 of 2 done in this batch", last, last, "0s, playing random plans"}
+		const last = "0s, playing scenes, scenes left: 0"
+		want := []string{"0s, playing scenes, scenes left: 1", last, last, "0s, playing random plans"}
 		if !slices.Equal(lines, want) {
 			t.Errorf("got %q, want %q", lines, want)
 		}

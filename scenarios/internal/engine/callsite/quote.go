@@ -2,6 +2,9 @@ package callsite
 
 import (
 	"cmp"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"maps"
 	"os"
 	"path/filepath"
@@ -10,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
@@ -75,5 +79,30 @@ func codeAt(line string) string {
 	if strings.Trim(code, "})(,") == "" {
 		return ""
 	}
+	if last := endOfCall(text, number); last > number {
+		const longest = 160 // the steps have the statement, and its arguments come last
+		call := strings.Join(strings.Fields(strings.Join(lines[number-1:last], " ")), " ")
+		return wording.WithoutMiddleWords(secrets.Hide(call), longest)
+	}
 	return secrets.Hide(code)
+}
+
+// endOfCall returns the last line of the calls whose arguments begin on a line. It ignores a call that takes a function literal.
+func endOfCall(source []byte, line int) (last int) {
+	positions := token.NewFileSet()
+	file, err := parser.ParseFile(positions, "", source, parser.SkipObjectResolution)
+	if err != nil {
+		return line
+	}
+	isFunction := func(argument ast.Expr) bool {
+		_, isLiteral := argument.(*ast.FuncLit)
+		return isLiteral
+	}
+	for node := range ast.Preorder(file) {
+		call, isCall := node.(*ast.CallExpr)
+		if isCall && positions.Position(call.Lparen).Line == line && !slices.ContainsFunc(call.Args, isFunction) {
+			last = max(last, positions.Position(call.Rparen).Line)
+		}
+	}
+	return last
 }

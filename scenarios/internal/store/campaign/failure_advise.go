@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
@@ -12,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 	"github.com/effectonce/effectonce/scenarios/internal/store/diagnose"
+	"github.com/effectonce/effectonce/scenarios/internal/store/run"
 	"github.com/effectonce/effectonce/scenarios/internal/store/sandbox"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
@@ -20,7 +22,7 @@ import (
 // one pass of a changed plan means something.
 func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.Failure, found *finding, isSteady bool) {
 	if found.offersDesign { // it may be a bug just as well
-		found.Fix = cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f)) + "\n" + found.Fix
+		found.Fix = strings.TrimSpace(cmp.Or(g.fixOfCall(f), g.fixOfInvariant(f)) + "\n" + found.Fix)
 	}
 	if found.Fix != "" || g.Config.StopsAtFirst {
 		return
@@ -70,6 +72,8 @@ func withoutPart(f *diagnose.Failure, part target.Optional) *plan.Plan {
 const (
 	fixOfSwallowedError = "Return the error of each request that fails. An error says neither that a message is new, nor that it is DONE."
 
+	fixOfLiveClaim = "Let Begin refuse a message whose claim is live. Check the condition of its takeover, and the end of the lease that it stores."
+
 	fixOfFullStore = "Let a full store evict only its oldest records, and give each message one place in that order. " +
 		"A release, an expiry and a duplicate must leave no second place behind."
 
@@ -88,12 +92,6 @@ const (
       claim, _ := claims.Load(c.Key()) // in CompleteByKey; claim may be nil
       scenarios.Accept(scenarios.LateWorker, "why that is so")`
 )
-
-// fixOfOvertakenCall is for a call that has acted on what it read before a rival's write. The invariant only names the symptom then.
-func fixOfOvertakenCall(method string) string {
-	return "Let " + method + " check and write in one atomic step: repeat the condition in the write, or lock the record " +
-		"before you read it. If the write changes nothing, another worker was first."
-}
 
 // fixOfCall is empty unless the calls of a small plan say more than its invariant.
 func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
@@ -137,34 +135,36 @@ func (g *Campaign) fixOfKeys(f *diagnose.Failure) string {
 	return fixOfConfusedKeys
 }
 
-// fixOfInvariant names the rule that restores an invariant.
+// pattern returns the place in the manual that has a right store of this kind.
+func (g *Campaign) pattern() string {
+	if g.Planner.Profile.OneCall != "" {
+		return "patterns.md#inbox"
+	}
+	return "store.md#a-store-on-postgres"
+}
+
+// fixOfInvariant is empty if several causes can have led to the violation.
 func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
-	switch f.Judgement.Reason.Invariant {
-	case model.ExclusiveClaim:
-		return "Check the record and write the claim in one atomic step. Let no other call remove or replace a live claim."
-	case model.NoEarlySteal:
-		return "Write a claim with each grant, and let no other call end it before its lease does. " +
-			"If the steps show no such call, check the lease's unit and clock." + g.orPrecision()
+	r := f.Judgement.Reason
+	switch r.Invariant {
+	case model.ExclusiveClaim, model.NoEarlySteal, model.DoneStaysDone, model.RememberedInWindow:
+		return g.fixOfSecondGrant(r.Invariant, shownOperations(f.Result.History, r))
 	case model.TakeoverAfterExpiry:
-		return "Grant a message once its claim has expired or was released. Check the lease's unit and clock, " +
-			"and write a claim together with its end." + g.orPrecision() + g.orHiddenTime()
+		isRelease := func(o history.Operation) bool { return o.Kind == model.Release }
+		if slices.ContainsFunc(shownOperations(f.Result.History, r), isRelease) {
+			return "Let Release leave the record in a state that Begin takes over."
+		}
+		return "Check the end of the lease that a claim stores, and the condition under which Begin takes it over." + g.orPrecision() + g.orHiddenTime()
 	case model.AttemptsCountClaims:
 		return "Raise the attempts in the step that grants a claim, and nowhere else."
-	case model.DoneStaysDone:
-		if p := g.Planner.Profile; p.Contract.ClaimIsMark || p.OneCall != "" {
-			return "Check and mark in one atomic step, and let no later call remove the mark of a handled message."
-		}
-		return "Let Complete return only after DONE is stored, and let each later write spare a DONE record."
 	case model.StaleClaimRefused:
-		return "Give each claim a new token, and compare it in the step that changes the record."
+		method := run.MethodOf(f.Result.History.Operations[r.WrongOperation-1].Kind)
+		return "Let " + method + " succeed only if the record still has the token of its claim. If it does, each takeover has to store a new token."
 	case model.StaleClaimRefusedAfterForgetting:
 		return "Refuse a claim whose record has gone. Use a token that does not begin again with a new record, such as a random one." +
 			orTokenPerRecord(*f.Result.History)
 	case model.PruneOnlyOldDone:
-		return "Let Prune check the state and the age in the step that deletes." + g.orPrecision()
-	case model.RememberedInWindow:
-		return "Keep a DONE record for the whole window from its completion. Check the window's unit, and each call that can " +
-			"remove or shorten the record." + g.orPrecision()
+		return "Let Prune delete only DONE records from before its cut-off." + g.orPrecision()
 	case model.ForgottenAfterWindow:
 		return g.fixOfOldRecord()
 	case model.KeysIndependent:
@@ -173,10 +173,31 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 		return "Let the server flush a write before it confirms it."
 	case model.EveryCallReturns:
 		return "Pass the context to each request, and free locks and connections on each path."
-	case model.AtMostOneEffect, model.NoLostEffect, model.BalanceKept:
-		return "Commit the record and the effect in one transaction, and make the effect only if that transaction has written the record."
 	}
-	return "Let each answer say what the record holds, and return an error only if a request has failed or the claim is lost."
+	return ""
+}
+
+// fixOfSecondGrant is for a message that was granted again. It is empty if a fault or a further call may have done the damage.
+func (g *Campaign) fixOfSecondGrant(violated model.InvariantID, shown []history.Operation) string {
+	isOther := func(o history.Operation) bool {
+		return hasFault(&o) || !o.Known() || !o.Kind.Claims() && run.MethodOf(o.Kind) != "Complete"
+	}
+	if len(shown) < 2 || slices.ContainsFunc(shown, isOther) {
+		return ""
+	}
+	overlap := shown[len(shown)-1].Call < shown[len(shown)-2].Return
+	switch {
+	case overlap && len(shown) == 2 && g.Target.Upstream == "": // on a server, the statements show whether a call has several steps
+		return "The two calls overlapped. Check the record and write the claim in one atomic step."
+	case overlap, violated == model.DoneStaysDone:
+		return ""
+	case violated == model.RememberedInWindow:
+		return "Keep a DONE record for the whole window from its completion: check the end that Complete stores, and the condition " +
+			"under which Begin takes a record over." + g.orPrecision()
+	case violated == model.NoEarlySteal:
+		return fixOfLiveClaim + g.orPrecision()
+	}
+	return fixOfLiveClaim
 }
 
 func (g *Campaign) fixOfOldRecord() string {

@@ -60,7 +60,7 @@ func (g *Campaign) withoutClaim(id model.InvariantID) (found finding) {
 	found.Invariant = id
 	found.call = model.Begin
 	found.Needs = "This needs only a duplicate that comes while the first worker is at work."
-	found.Fix = "Let Begin write a safe claim, in the step that checks for one. " +
+	found.Fix = "Let Begin refuse a message that another worker has, with a safe claim. " +
 		"If you can live with that race, test the store with its caller in scenarios.Idempotent, and state scenarios.AtLeastOnce(). " +
 		"That gives up each check for a second effect."
 	found.NeedsRecipe = true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -140,12 +141,16 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	f = g.traced(ctx, b, f)
 	found.failure, found.report = f, g.reportFailure(t, f)
 	culprit := g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
-	if culprit.Overtaken != "" && found.Fix != "" && found.Lines == nil && found.suspect != suspectNoClaim {
-		found.Fix = fixOfOvertakenCall(culprit.Overtaken)
-	}
-	if found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result) {
-		found.Fix = g.fixOfInvariant(f)
+	switch {
+	case found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result):
+		found.Fix = fixOfLiveClaim
 		found.NeedsRecipe = false
+	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst:
+	case culprit.Fix != "" && found.Fix != fixOfConfusedKeys:
+		found.Fix = culprit.Fix
+	case found.Fix == "":
+		found.Fix = wording.CompareWith(g.pattern())
+		found.FixIsGeneral = true
 	}
 	found.replays = replays
 	found.report.Replay = replays.String()

@@ -23,8 +23,7 @@ type Culprit struct {
 	Source    string // the line of its guilty statement; it may be unknown
 	Sentence  string // what the statements or the control run have shown; it may be empty
 	Others    []int  // the further calls that Sentence names
-	// Overtaken is the culprit's method, if a rival has written between two of its requests.
-	Overtaken string
+	Fix       string // follows from what has made the call the culprit; it may be empty
 	Arrow     string // if set, the arrow moves to the culprit, with these words
 }
 
@@ -52,7 +51,7 @@ func FindCulprit(h *history.History, r *checker.Reason, shown []run.Statement, p
 			q.earlier = append(q.earlier, o)
 		}
 	}
-	rules := []func() (Culprit, bool){q.blockingClaim, q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.onlyMethod}
+	rules := []func() (Culprit, bool){q.blockingClaim, q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.takeoverOfDone, q.onlyMethod}
 	for _, rule := range rules {
 		if culprit, decides := rule(); decides {
 			return q.orBrokenRequest(culprit)
@@ -113,7 +112,9 @@ func (q *inquiry) overtakenCall() (Culprit, bool) {
 	}
 	sentence := fmt.Sprintf("%s: #%d wrote between two requests of %s #%d.",
 		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)
-	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Others: []int{last.rival}, Overtaken: run.MethodOf(overtaken.Kind)}, true
+	fix := "Let " + run.MethodOf(overtaken.Kind) + " check and write in one atomic step: repeat the condition in the write, or lock the record " +
+		"before you read it. If the write changes nothing, another worker was first."
+	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Others: []int{last.rival}, Fix: fix}, true
 }
 
 // afterRival returns the statements of an overtaken call that follow the first write of its rival inside it.
@@ -220,9 +221,20 @@ func (q *inquiry) bystander() (Culprit, bool) {
 			Source:    q.lineOfChange(own),
 			Sentence:  "The plan passes without " + calls + ", which should change nothing.",
 			Arrow:     "the plan passes without " + calls,
+			Fix:       fixOfBystander(kind),
 		}, true
 	}
 	return Culprit{}, false
+}
+
+func fixOfBystander(kind model.Kind) string {
+	switch {
+	case kind == model.Prune:
+		return "" // the campaign knows more about its cut-off
+	case kind == model.Release:
+		return "Let Release change the record only while it is PROCESSING under this claim."
+	}
+	return "Let " + run.MethodOf(kind) + " leave the record as it is unless it succeeds."
 }
 
 // callForNeighbour blames the only completion or release of another message, if the plan passes without it. That call has then
@@ -254,6 +266,7 @@ func (q *inquiry) callForNeighbour() (Culprit, bool) {
 		Source:    q.lineOfChange(q.statements.of(end.ID)),
 		Sentence:  fmt.Sprintf("The plan passes without %s #%d, which is for another %s.", end.Kind, end.ID, neighbour),
 		Arrow:     "the plan passes without this call for another " + neighbour,
+		Fix:       "Let " + run.MethodOf(end.Kind) + " change only the record with its own id and consumer.",
 	}, true
 }
 
@@ -302,7 +315,20 @@ func (q *inquiry) idleWrite() (Culprit, bool) {
 		Source:    writes.onlyLine(),
 		Sentence:  fmt.Sprintf("%s returned nil although its statement changed nothing (#%d).", run.MethodOf(o.Kind), o.ID),
 		Arrow:     "its statement changed nothing",
+		Fix:       "Check the condition and the arguments of that statement, because they have missed the record of its own claim.",
 	}, true
+}
+
+// takeoverOfDone blames the write that has granted a DONE message, in an SQL store whose records do not end by themselves.
+func (q *inquiry) takeoverOfDone() (Culprit, bool) {
+	isPlain := len(q.earlier) == 2 && q.earlier[0].Granted() && isAcceptedCompletion(q.earlier[1])
+	hasOutlastedLease := q.reason.Invariant == model.RememberedInWindow && q.history.Contract.Retention != model.ByItself
+	changes := q.writesOfRecord(q.statements.of(q.wrong.ID)).where(mayHaveChanged)
+	if !isPlain || !hasOutlastedLease || len(changes) == 0 || changes[0].IsRedis {
+		return Culprit{}, false
+	}
+	const fix = "Let Begin refuse a DONE message also after its lease has ended: the takeover has to check the state."
+	return Culprit{Operation: q.wrong.ID, Source: changes[0].Source, Fix: fix}, true
 }
 
 // onlyMethod blames the method that all calls have run. The line is known if they leave no choice between statements.

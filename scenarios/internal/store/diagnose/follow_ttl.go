@@ -50,6 +50,10 @@ func (q *inquiry) lastWriter() (Culprit, bool) {
 	}
 	culprit.Arrow = "it " + t.String()
 	culprit.Sentence = fmt.Sprintf("%s %s (#%d).", run.MethodOf(writer.Kind), t, writer.ID)
+	culprit.Fix = "Let that command give the record the TTL of its lease."
+	if isAcceptedCompletion(writer) || q.history.Contract.ClaimIsMark {
+		culprit.Fix = "Let that command give the record the TTL of the dedup window, which has to be the one that the test states."
+	}
 	return culprit, true
 }
 
