@@ -22,7 +22,7 @@ type Loop struct {
 	// Body makes the body of a message. nil: the body is JSON with the fields id, customer and amount.
 	Body func(id string) []byte
 	// Key and Headers make the rest of a message; nil: the kit chooses the key, and there are no headers. One of Body, Key and
-	// Headers must depend on the id. Headers need a [Sender].
+	// Headers must depend on the id.
 	Key     func(id string) []byte
 	Headers func(id string) map[string]string
 	// Topic and Group are the names that the team's program uses; empty: the broker chooses them.
@@ -33,7 +33,7 @@ type Loop struct {
 	// Declares says that a message reaches the loop only once the loop has declared its queue or consumer. The kit then
 	// publishes when [BrokerProxy].Trouble of an instance is empty, and not before the first instance starts.
 	Declares bool
-	// Faults are the ways in which the broker breaks. nil: each [Disturbance] of this package is tried.
+	// Faults are the ways in which the broker breaks.
 	Faults []BrokerFault
 	Words  deliverylog.BrokerWords
 	_      struct{}
@@ -59,8 +59,10 @@ type LoopEnv struct {
 // Broker is a message broker that the kit can break, with one topic and one group of consumers. Each message has an offset in its
 // partition. A stream of NATS JetStream is one partition, and its sequence numbers are the offsets.
 type Broker interface {
-	// Publish appends a message to a partition and returns its offset.
-	Publish(ctx context.Context, partition int, key, body []byte) (offset int64, err error)
+	// Send appends a message to a partition and returns its offset. A broker that drops a duplicate returns that of the first copy.
+	Send(ctx context.Context, m Outgoing) (offset int64, err error)
+	// Published returns all messages, in the order of each partition. It consumes none.
+	Published(ctx context.Context) ([]Publication, error)
 	// Committed returns how far the group has come in each partition. The answer must be exact only if no instance
 	// is connected.
 	Committed(ctx context.Context) ([]Progress, error)
@@ -68,8 +70,8 @@ type Broker interface {
 	Elsewhere(ctx context.Context) ([]Elsewhere, error)
 	// Connect opens a proxy for one instance.
 	Connect(ctx context.Context, hooks CommitHooks) (BrokerProxy, error)
-	// Disturb breaks something for all instances. It returns [ErrNotSupported] if this broker cannot be broken in that way.
-	Disturb(ctx context.Context, d Disturbance, partition int) error
+	// Lease names the deadline after which another consumer gets a message. It completes "the lease is …".
+	Lease(context.Context) string
 	// Rewind moves the group back to an offset. No instance is connected.
 	Rewind(ctx context.Context, partition int, offset int64) error
 	Close() error
@@ -85,17 +87,8 @@ type Skipper interface {
 // Disturbance names a [BrokerFault].
 type Disturbance string
 
-// The disturbances.
-const (
-	LeaderMoves      Disturbance = "leader-moved"
-	CoordinatorMoves Disturbance = "coordinator-moved"
-	NodeGoes         Disturbance = "node-removed"
-	FetchesFail      Disturbance = "fetch-fails"
-	WriteFails       Disturbance = "write-fails" // the next one to another topic
-)
-
 // ErrNotSupported says that a broker cannot be broken in this way.
-var ErrNotSupported = errors.New("this broker cannot be broken in this way")
+var ErrNotSupported = errors.ErrUnsupported
 
 // Elsewhere is a message in another topic.
 type Elsewhere struct {
@@ -178,5 +171,15 @@ type BrokerProxy interface {
 	Trouble() string
 	// Received names the first message that the instance has got, such as "offset 0"; empty: none.
 	Received() string
+	// IsConsuming reports whether the instance is a member of the group, or subscribed, right now.
+	IsConsuming() bool
+	// Seen describes the instance in the failure of a loop that has stopped: "is no member of the group; last fetch 12s ago".
+	Seen() string
+	// OnRequest lets decide break each request, apart from the commits of the plan's own messages. A name reads as "publish to
+	// orders-dead", and is the same in each plan.
+	OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool))
+	OnPublish(PublishHook)
+	// PublishTrouble says in a sentence why the broker may have no message of the instance; empty: the proxy knows no reason.
+	PublishTrouble() string
 	Close() error
 }

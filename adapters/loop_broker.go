@@ -11,7 +11,7 @@ type BrokerFault struct {
 	// Inject breaks the broker while an instance handles a message of a partition. It returns [ErrNotSupported] if this
 	// server does not allow the fault. If the fault waits for traffic, hit reports whether some came; otherwise hit is nil.
 	//
-	// If Inject is nil, the kit calls [Broker].Disturb, or injects the fault itself if it is one of those below.
+	// It is nil for the faults below, which the kit injects itself.
 	Inject func(ctx context.Context, instance BrokerProxy, partition int) (hit func() bool, err error)
 
 	Redelivers    bool // the instance loses its unacknowledged messages, and they come again
@@ -36,20 +36,6 @@ type Outgoing struct {
 	Key, Body []byte
 	Headers   map[string]string
 	_         struct{}
-}
-
-// Sender is implemented by a [Broker] whose messages have more than a key and a body. The kit calls Send in place of Publish.
-type Sender interface {
-	// Send returns the message's offset. A broker that drops a duplicate returns the offset of the first copy.
-	Send(ctx context.Context, m Outgoing) (offset int64, err error)
-}
-
-// Watcher is implemented by a [BrokerProxy] that can tell what the broker sees of its instance.
-type Watcher interface {
-	// IsConsuming reports whether the instance is a member of the group, or subscribed, right now.
-	IsConsuming() bool
-	// Seen describes the instance in the failure of a loop that has stopped: "is no member of the group; last fetch 12s ago".
-	Seen() string
 }
 
 // Redeliverer is implemented by a [BrokerProxy] whose broker repeats an unacknowledged message after a timeout.

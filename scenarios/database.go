@@ -74,8 +74,7 @@ func (d Database[DB]) Loop(l *adapters.Loop, run func(ctx context.Context, env a
 	return h
 }
 
-// Relay returns a harness for an outbox relay between this database and the broker of l. run is one instance of the relay. The
-// broker must be a [adapters.Recorder], and its proxies must be [adapters.Interceptor]s.
+// Relay returns a harness for an outbox relay between this database and the broker of l. run is one instance of the relay.
 func (d Database[DB]) Relay(l *adapters.Loop, write func(context.Context, adapters.LoopEnv, DB, Event) error, run func(context.Context, adapters.LoopEnv, DB) error) Harness {
 	l.OpenWriter = func(env adapters.LoopEnv) (adapters.Writer, error) {
 		db, err := d.open(env.Env)

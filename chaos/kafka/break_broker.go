@@ -91,13 +91,8 @@ func (b *Broker) FailFetches(topic string, partition int32, fetches int) (failed
 	return fault.Hits, nil
 }
 
-// FailWrite refuses the next message for any topic but this one. No client repeats the request after such an error.
-func (b *Broker) FailWrite(ctx context.Context, but string) error {
-	_, err := b.FailNextWrite(ctx, but)
-	return err
-}
-
-// FailNextWrite is [Broker.FailWrite]. The returned function says whether such a message has come, with 0 or 1.
+// FailNextWrite refuses the next message for any topic but this one. No client repeats the request after such an error.
+// The returned function says whether such a message has come, with 0 or 1.
 func (b *Broker) FailNextWrite(ctx context.Context, but string) (failed func() int, err error) {
 	if b.cluster == nil {
 		return nil, ErrNotSupported

@@ -25,7 +25,7 @@ const (
 )
 
 // ErrNotSupported says that a real cluster cannot be broken in this way.
-var ErrNotSupported = errors.New("kafka: only the broker in the test's process can do this")
+var ErrNotSupported = fmt.Errorf("kafka: only the broker in the test's process can do this: %w", errors.ErrUnsupported)
 
 // Broker is a Kafka broker in the test's process, or a real cluster. Its methods may be called from several goroutines.
 //

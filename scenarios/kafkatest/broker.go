@@ -126,11 +126,6 @@ func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	return b.commitStart(ctx, offset)
 }
 
-func (b *broker) Publish(ctx context.Context, partition int, key, body []byte) (int64, error) {
-	return b.Send(ctx, adapters.Outgoing{Partition: partition, Key: key, Body: body})
-}
-
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, m adapters.Outgoing) (int64, error) {
 	r := kafka.Record{Partition: int32(m.Partition), Key: m.Key, Value: m.Body}
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
@@ -240,13 +235,11 @@ func (c *client) activity() kafka.Activity {
 	return c.connection.Activity(c.broker.group, c.broker.topic)
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.activity().IsMember }
 
 // HasFetched implements [solo.Fetcher].
 func (c *client) HasFetched() bool { return len(c.activity().Fetches) > 0 }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.activity()
 	text := "not a member of the group"

@@ -2,10 +2,8 @@ package kafkatest
 
 import (
 	"context"
-	"errors"
 
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/kafka"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -15,12 +13,12 @@ func faults() []adapters.BrokerFault {
 		{Name: adapters.CommitReplyLost, Title: "the reply to a commit was lost"},
 		{Name: adapters.SessionOver, Title: "the session of the consumer ran out while it handled a message"},
 		{Name: adapters.TakenOver, Title: "the session of a consumer ran out, and another one got the message that it still handled"},
-		{Name: adapters.LeaderMoves, Title: "another node became the leader of the partition"},
-		{Name: adapters.CoordinatorMoves, Title: "another node became the coordinator of the group"},
-		{Name: adapters.NodeGoes, Title: "a node of the cluster was removed"},
-		{Name: adapters.FetchesFail, Title: "some fetches failed", Inject: failFetches},
+		{Name: "leader-moved", Title: "another node became the leader of the partition", Inject: moveLeader},
+		{Name: "coordinator-moved", Title: "another node became the coordinator of the group", Inject: moveCoordinator},
+		{Name: "node-removed", Title: "a node of the cluster was removed", Inject: removeNode},
+		{Name: "fetch-fails", Title: "some fetches failed", Inject: failFetches},
 		{Name: "partition-fails", Title: "a fetch failed for one partition, while another one had records", Inject: failPartition, TwoPartitions: true},
-		{Name: adapters.WriteFails, Title: "a message that failed could not be written to another topic", Inject: failWrite, HitsWrites: true},
+		{Name: "write-fails", Title: "a message that failed could not be written to another topic", Inject: failWrite, HitsWrites: true},
 		{Name: adapters.OffsetsReset, Title: "the offsets of the group were reset to the start"},
 	}
 }
@@ -32,6 +30,21 @@ func words() deliverylog.BrokerWords {
 		TooHigh: "Commit the offset of the next message, and no higher one. " +
 			"CommitMessages of kafka-go and CommitRecords of franz-go take the message that is done, and add one by themselves.",
 	}
+}
+
+func moveLeader(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
+	b := instance.(*client).broker
+	return nil, b.kafka.MoveLeader(b.topic, int32(partition))
+}
+
+func moveCoordinator(_ context.Context, instance adapters.BrokerProxy, _ int) (hit func() bool, err error) {
+	b := instance.(*client).broker
+	return nil, b.kafka.MoveCoordinator(b.group)
+}
+
+func removeNode(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
+	b := instance.(*client).broker
+	return nil, b.kafka.RemoveNode(b.topic, int32(partition))
 }
 
 func failPartition(_ context.Context, instance adapters.BrokerProxy, partition int) (hit func() bool, err error) {
@@ -54,31 +67,7 @@ func failWrite(ctx context.Context, instance adapters.BrokerProxy, _ int) (hit f
 
 // hitOf turns the broker's count of failed requests into the result of an injection.
 func hitOf(failed func() int, err error) (func() bool, error) {
-	if errors.Is(err, kafka.ErrNotSupported) {
-		err = adapters.ErrNotSupported
-	}
 	return func() bool { return failed() > 0 }, err
-}
-
-// Disturb implements [adapters.Broker].
-func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition int) error {
-	err := kafka.ErrNotSupported
-	switch d {
-	case adapters.LeaderMoves:
-		err = b.kafka.MoveLeader(b.topic, int32(partition))
-	case adapters.CoordinatorMoves:
-		err = b.kafka.MoveCoordinator(b.group)
-	case adapters.NodeGoes:
-		err = b.kafka.RemoveNode(b.topic, int32(partition))
-	case adapters.FetchesFail:
-		_, err = b.kafka.FailFetches(b.topic, int32(partition), failedFetches)
-	case adapters.WriteFails:
-		err = b.kafka.FailWrite(ctx, b.topic)
-	}
-	if errors.Is(err, kafka.ErrNotSupported) {
-		return adapters.ErrNotSupported
-	}
-	return err
 }
 
 // OnRequest lets decide break each request, except a commit of the loop's own topic. Those have their own entries in [faults].

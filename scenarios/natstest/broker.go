@@ -82,11 +82,6 @@ func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	return nil
 }
 
-func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, error) {
-	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
-}
-
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
 	m := natsgo.NewMsg(string(out.Key))
 	if !b.keyIsSubject {
@@ -161,11 +156,6 @@ func (b *broker) Lease(ctx context.Context) string {
 	return "AckWait"
 }
 
-// Disturb implements [adapters.Broker]. One server has neither leaders nor coordinators.
-func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
-	return adapters.ErrNotSupported
-}
-
 func (b *broker) Close() error { return b.nats.Close() }
 
 // client implements [adapters.BrokerProxy].
@@ -217,7 +207,6 @@ func (c *client) Redeliver(context.Context) (bool, error) {
 	return c.Activity().Unacked > 0, c.Connection.Expire()
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.Activity().IsConnected }
 
 // OnGiveBack implements [solo.Refuser].
@@ -237,7 +226,6 @@ func (c *client) SharesPartition() bool {
 	})
 }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.Activity()
 	text := "not connected"

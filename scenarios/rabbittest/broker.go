@@ -65,11 +65,6 @@ func (b *broker) Lease(context.Context) string {
 	return "the life of the channel, or the consumer_timeout of a queue that has one"
 }
 
-func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, error) {
-	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
-}
-
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
 	m := amqp.Publishing{MessageId: out.ID, Body: out.Body, Headers: amqp.Table{}}
 	if json.Valid(out.Body) {
@@ -169,11 +164,6 @@ func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLim
 // Rewind implements [adapters.Broker]. It is not supported, because an acknowledged message is gone.
 func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
 
-// Disturb implements [adapters.Broker]. It is not supported, because each fault of this broker hits only one instance.
-func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
-	return adapters.ErrNotSupported
-}
-
 func (b *broker) Close() error { return b.space.Close() }
 
 // client implements [adapters.BrokerProxy].
@@ -250,7 +240,6 @@ func (c *client) Received() string {
 	return ""
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return slices.Contains(c.Activity().Reads, c.queue) }
 
 // OnGiveBack makes a nack with requeue end its message, so that it does not come again. tell gets each such message of the loop's queue.
@@ -265,7 +254,6 @@ func (c *client) OnGiveBack(tell func(offset int64)) {
 // SharesPartition reports whether two consumers can have messages of the queue at once.
 func (c *client) SharesPartition() bool { return !c.space.IsSerial(c.queue) }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.Activity()
 	return fmt.Sprintf("connections: %d, channels: %d, consumers: %d, unacked: %d", a.Connections, a.Channels, len(a.Reads), a.Unacked)

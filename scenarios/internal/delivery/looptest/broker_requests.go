@@ -19,12 +19,6 @@ import (
 // letter topic. A loop sends most of them only after a failure. So the scenes with failures record the requests, and
 // [suite.LateScenes] then breaks each of them.
 
-// requestInterceptor is an [adapters.BrokerProxy] that shows those requests, apart from the commits of the plan's own messages.
-type requestInterceptor interface {
-	// A name reads as "publish to orders-dead", and is the same in each plan.
-	OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool))
-}
-
 // brokerRequest is one request of a loop to its broker.
 type brokerRequest struct {
 	name           string

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -53,8 +52,5 @@ func (x *execution) hasLost() bool {
 // allConsume reports whether the broker knows every consumer as a member again.
 func (x *execution) allConsume() bool {
 	running := x.Running()
-	return len(running) > 0 && !slices.ContainsFunc(running, func(c *consumer) bool {
-		client, is := c.Client.(adapters.Watcher)
-		return is && !client.IsConsuming()
-	})
+	return len(running) > 0 && !slices.ContainsFunc(running, func(c *consumer) bool { return !c.Client.IsConsuming() })
 }

@@ -96,9 +96,7 @@ func (x *execution) start(ctx context.Context, worker int) {
 	if c.Program == nil {
 		return
 	}
-	if client, is := c.Client.(requestInterceptor); is {
-		client.OnRequest(func(name string, hasReply bool) (bool, bool) { return x.atBrokerRequest(c, name, hasReply) })
-	}
+	c.Client.OnRequest(func(name string, hasReply bool) (bool, bool) { return x.atBrokerRequest(c, name, hasReply) })
 	if client, is := c.Client.(bucketWatcher); is {
 		client.OnBucketReply(func(name, reply string, content []byte) { x.logBucketRequest(c, name, reply, content) })
 	}

@@ -86,7 +86,7 @@ func (s *suite) families() [][]plan.Step {
 		each(plan.Step{Point: plan.AfterCommit}, plan.Crash),
 	)
 	ofBroker := each(atEffect, plan.InstanceJoins)
-	for _, f := range faultsOfBroker(s.Loop) {
+	for _, f := range s.Loop.Faults {
 		ofBroker = append(ofBroker, plan.Step{Fault: plan.BrokerFault(string(f.Name))})
 	}
 	families := [][]plan.Step{failures, each(atEffect, plan.CrashOncePassed, plan.MessageArrives), ends, ofBroker, ofBroker}

@@ -29,7 +29,8 @@ func suiteWithDatabase(t *testing.T, l *adapters.Loop, requests int) *suite {
 }
 
 func TestDrawnPlans(t *testing.T) {
-	s := suiteWithDatabase(t, &adapters.Loop{Faults: []adapters.BrokerFault{{Name: "channel-closed"}}}, 4)
+	closeChannel := func(context.Context, adapters.BrokerProxy, int) (func() bool, error) { return nil, nil }
+	s := suiteWithDatabase(t, &adapters.Loop{Faults: []adapters.BrokerFault{{Name: "channel-closed", Inject: closeChannel}}}, 4)
 	drawn := map[plan.Fault]bool{}
 	for number := range 500 {
 		text := s.Draw(number).Plan.Print()
@@ -63,7 +64,7 @@ func TestDrawnPlans(t *testing.T) {
 
 // Draw hides a panic, because rapid then draws again.
 func TestDrawingNeverPanics(t *testing.T) {
-	s := suiteWithDatabase(t, &adapters.Loop{}, 4)
+	s := suiteWithDatabase(t, &adapters.Loop{Faults: ownFaults()}, 4)
 	rapid.Check(t, func(t *rapid.T) {
 		if _, err := plan.Parse(s.drawPlan(t).Print()); err != nil {
 			t.Fatal(err)
@@ -72,7 +73,7 @@ func TestDrawingNeverPanics(t *testing.T) {
 }
 
 func TestEachSceneNamesItsSituation(t *testing.T) {
-	s := suiteWithDatabase(t, &adapters.Loop{}, 2)
+	s := suiteWithDatabase(t, &adapters.Loop{Faults: ownFaults()}, 2)
 	s.Config.RecoversPanics, s.Config.ResendsEvents, s.Config.Loop.SkipsUndecodable = true, true, true
 	for _, one := range slices.Concat(s.Scenes()...) {
 		if one.IsShownBy(&deliverylog.Log{}) {
@@ -83,7 +84,7 @@ func TestEachSceneNamesItsSituation(t *testing.T) {
 
 func TestScenesBreakEveryRequest(t *testing.T) {
 	testlevel.CI(t, "it compares each scene with all others")
-	s, last := suiteWithDatabase(t, &adapters.Loop{}, 15), 0
+	s, last := suiteWithDatabase(t, &adapters.Loop{Faults: ownFaults()}, 15), 0
 	for _, one := range slices.Concat(s.Scenes()...) {
 		if found := playscenes.SceneOf(s, one.Plan); found.Title != one.Title {
 			t.Errorf("the plan of %q was taken for %q", one.Title, found.Title)
@@ -96,7 +97,7 @@ func TestScenesBreakEveryRequest(t *testing.T) {
 }
 
 func TestFaultOfAnotherBrokerIsRefused(t *testing.T) {
-	s := suiteWithDatabase(t, &adapters.Loop{}, 0)
+	s := suiteWithDatabase(t, &adapters.Loop{Faults: ownFaults()}, 0)
 	if _, err := s.PlayAlone(t.Context(), sceneOf("", 1, atSecond+"broker:channel-closed"), playscenes.NoShortcuts); err == nil || !strings.Contains(err.Error(), "cannot have") {
 		t.Errorf("got %v", err)
 	}

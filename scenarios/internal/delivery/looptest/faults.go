@@ -45,28 +45,12 @@ func kindsOf(l *adapters.Loop) map[plan.Fault]faultKind {
 		plan.CommitReplyLost:  {answer: adapters.LoseCommitReply},
 		plan.OffsetsReset:     {}, // see [execution.resetOffsets]
 	}
-	for _, f := range faultsOfBroker(l) {
-		name := plan.BrokerFault(string(f.Name))
-		if _, isOwn := kinds[name]; !isOwn || f.Inject != nil {
-			kinds[name] = faultKind{inject: disturb(f), rebalances: f.Redelivers}
+	for _, f := range l.Faults {
+		if f.Inject != nil {
+			kinds[plan.BrokerFault(string(f.Name))] = faultKind{inject: disturb(f), rebalances: f.Redelivers}
 		}
 	}
 	return kinds
-}
-
-// faultsOfBroker returns the faults that the broker declares. If it declares none, the kit tries all that it knows.
-func faultsOfBroker(l *adapters.Loop) []adapters.BrokerFault {
-	if l.Faults != nil {
-		return l.Faults
-	}
-	var faults []adapters.BrokerFault
-	for _, name := range []adapters.Disturbance{
-		adapters.CommitRefused, adapters.CommitReplyLost, adapters.SessionOver, adapters.TakenOver, adapters.OffsetsReset,
-		adapters.LeaderMoves, adapters.CoordinatorMoves, adapters.NodeGoes, adapters.FetchesFail, adapters.WriteFails,
-	} {
-		faults = append(faults, adapters.BrokerFault{Name: name, Title: "the broker had the fault " + string(name), HitsWrites: name == adapters.WriteFails})
-	}
-	return faults
 }
 
 // fault is one fault that waits at a message. The mutex of the execution guards what changes.

@@ -1,7 +1,6 @@
 package looptest
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
@@ -68,8 +67,7 @@ func (s *suite) Describe(*checker.Report) {
 	s.NotCheckedIf(c.DeferredWork > 0, "a backlog, because DeferredWork does not say how long its jobs may take")
 	s.NotCheckedIf(s.sendsHTTP.Load(), rig.OtherAnswers)
 	s.NotCheckedIf(s.sharesOffsets, "plans side by side, because the loop keeps offsets that do not tell the plans' topics apart; if they lack the topic's name and it reads several topics, it loses messages")
-	s.NotCheckedIf(!s.canTakeOver(), "schedules, because this broker gives no message to a second consumer while the first one has it")
-	s.NotCheckedIf(s.canTakeOver() && !s.hasSchedules(), "schedules, because the loop makes no request to a server of the test")
+	s.NotCheckedIf(!s.hasSchedules(), "schedules, because the loop makes no request to a server of the test")
 	s.NotChecked(s.brokerNeverDoes...)
 	s.QualifyIf(s.sendsHTTP.Load(), model.Shutdown, "not tried between a provider's response and the next request")
 	s.QualifyIf(s.mayHaveClaims(), model.ExpiredLease, "not tried with the lease of a claim in the database")
@@ -88,12 +86,6 @@ func (s *suite) nameLease(table checker.Table) {
 			row.Why = strings.TrimPrefix(row.Why+"; the lease is "+s.brokerLease, "; ")
 		}
 	}
-}
-
-// leaser is an [adapters.Broker] that can name the deadline after which another consumer gets a message.
-type leaser interface {
-	// Lease completes "the lease is …".
-	Lease(context.Context) string
 }
 
 // simplifiedBroker is an [adapters.Broker] that lacks something of a real one.

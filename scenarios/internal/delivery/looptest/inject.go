@@ -110,13 +110,7 @@ func (p place) partition() int {
 // disturb injects a fault of the broker itself, such as the loss of a node. Each kind of broker lists its own.
 func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 	return func(ctx context.Context, p place) plan.Fault {
-		var hit func() bool
-		var err error
-		if f.Inject != nil {
-			hit, err = f.Inject(ctx, p.consumer.Client, p.partition())
-		} else {
-			err = p.execution.Broker.Disturb(ctx, f.Name, p.partition())
-		}
+		hit, err := f.Inject(ctx, p.consumer.Client, p.partition())
 		if errors.Is(err, adapters.ErrNotSupported) {
 			p.execution.ruleOutFault(p.fault, "this broker cannot be broken in such a way")
 		}

@@ -17,10 +17,10 @@ type memoryBroker struct {
 	committed int64
 }
 
-func (b *memoryBroker) Publish(_ context.Context, _ int, _, body []byte) (int64, error) {
+func (b *memoryBroker) Send(_ context.Context, m adapters.Outgoing) (int64, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.bodies = append(b.bodies, body)
+	b.bodies = append(b.bodies, m.Body)
 	return int64(len(b.bodies) - 1), nil
 }
 
@@ -36,8 +36,20 @@ func (b *memoryBroker) Elsewhere(context.Context) ([]adapters.Elsewhere, error) 
 	return b.elsewhere, nil
 }
 
-func (b *memoryBroker) Disturb(context.Context, adapters.Disturbance, int) error {
-	return adapters.ErrNotSupported
+func (b *memoryBroker) Published(context.Context) ([]adapters.Publication, error) {
+	return nil, adapters.ErrNotSupported
+}
+
+func (b *memoryBroker) Lease(context.Context) string { return "the session with the broker" }
+
+// ownFaults are those that the kit injects without a broker's help.
+func ownFaults() (faults []adapters.BrokerFault) {
+	for _, name := range []adapters.Disturbance{
+		adapters.CommitRefused, adapters.CommitReplyLost, adapters.SessionOver, adapters.TakenOver, adapters.OffsetsReset,
+	} {
+		faults = append(faults, adapters.BrokerFault{Name: name, Title: "the broker had the fault " + string(name)})
+	}
+	return faults
 }
 
 func (b *memoryBroker) Rewind(_ context.Context, _ int, offset int64) error {
@@ -116,6 +128,12 @@ func (c *memoryConsumer) Cut(context.Context) {
 func (c *memoryConsumer) Expire(context.Context) error { return nil }
 func (c *memoryConsumer) Trouble() string              { return "" }
 func (c *memoryConsumer) Close() error                 { return nil }
+
+func (c *memoryConsumer) IsConsuming() bool                         { return true }
+func (c *memoryConsumer) Seen() string                              { return "a member" }
+func (c *memoryConsumer) OnRequest(func(string, bool) (bool, bool)) {}
+func (c *memoryConsumer) OnPublish(adapters.PublishHook)            {}
+func (c *memoryConsumer) PublishTrouble() string                    { return "" }
 
 func (c *memoryConsumer) Received() string {
 	c.mu.Lock()

@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
-	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
@@ -136,7 +135,7 @@ func (x *execution) publish(ctx context.Context, m *message, out adapters.Outgoi
 		partition = 0
 	}
 	out.Partition = partition
-	offset, err := solo.Send(ctx, x.Broker, out)
+	offset, err := x.Broker.Send(ctx, out)
 	if err != nil {
 		return x.suite.Errorf("publish a message: %w", err)
 	}

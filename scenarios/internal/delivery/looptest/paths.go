@@ -167,10 +167,7 @@ func (p path) skips(f rows.Fault, at playscenes.Place) bool {
 }
 
 func (s *suite) whyUnreachable(f rows.Fault, _ playscenes.Place) string {
-	switch {
-	case f.Name == plan.Stall && !s.canTakeOver():
-		return "the broker gives no message to a second consumer"
-	case f.At == rows.AfterReply && !s.usesKitsClient.Load():
+	if f.At == rows.AfterReply && !s.usesKitsClient.Load() {
 		return "the code opens its own client"
 	}
 	return ""

@@ -190,7 +190,7 @@ func (s *suite) stepsTo(f adapters.BrokerFault) string {
 func (s *suite) faultPairScenes() (scenes []playscenes.Scene) {
 	failures := []struct{ howOften, fault string }{{"once", "handler-failed rounds=1"}, {"again and again", "poisoned"}}
 	joins := adapters.BrokerFault{Name: adapters.Disturbance(plan.InstanceJoins)}
-	for _, f := range append(slices.Clip(faultsOfBroker(s.Loop)), joins) {
+	for _, f := range append(slices.Clip(s.Loop.Faults), joins) {
 		if f.HitsWrites {
 			continue
 		}
@@ -203,7 +203,7 @@ func (s *suite) faultPairScenes() (scenes []playscenes.Scene) {
 }
 
 func (s *suite) scenesOfBroker() (scenes []playscenes.Scene) {
-	for _, f := range faultsOfBroker(s.Loop) {
+	for _, f := range s.Loop.Faults {
 		name, steps := plan.BrokerFault(string(f.Name)), s.stepsTo(f)
 		if f.HitsWrites {
 			steps += andSecond + "poisoned"

@@ -46,13 +46,9 @@ func replaySchedules(ctx context.Context, h *adapters.Harness, c *config.Config,
 	return r, err != nil || r.Verdict != checker.Pass || c.Plan != "", err
 }
 
-func (s *suite) canTakeOver() bool {
-	return slices.ContainsFunc(faultsOfBroker(s.Loop), func(f adapters.BrokerFault) bool { return f.Name == adapters.TakenOver })
-}
-
-// hasSchedules reports whether two consumers can have one message, and make requests for it.
+// hasSchedules reports whether a consumer makes requests whose order could matter.
 func (s *suite) hasSchedules() bool {
-	return s.canTakeOver() && (s.Upstream != "" || s.sendsHTTP.Load())
+	return s.Upstream != "" || s.sendsHTTP.Load()
 }
 
 // search adds the schedules to a pass.

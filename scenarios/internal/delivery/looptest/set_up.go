@@ -231,10 +231,7 @@ func (x *execution) learnBroker(ctx context.Context) error {
 	if b, is := x.Broker.(deliveryLimiter); is {
 		s.deliveryLimit = b.DeliveryLimit(ctx)
 	}
-	s.brokerLease = "the session with the broker"
-	if b, is := x.Broker.(leaser); is {
-		s.brokerLease = b.Lease(ctx)
-	}
+	s.brokerLease = x.Broker.Lease(ctx)
 	if b, is := x.Broker.(simplifiedBroker); is {
 		s.brokerNeverDoes = b.NeverDoes()
 	}

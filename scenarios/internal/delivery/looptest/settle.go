@@ -93,9 +93,7 @@ func (x *execution) noteStall() {
 	x.stalledUnclaimed = aged == 0 && !slices.ContainsFunc(x.messages, x.mayBeClaimed)
 	x.Add(deliverylog.Event{Message: at + 1, What: deliverylog.LoopStalled, Detail: x.recoveryTime().String()})
 	for _, c := range x.Running() {
-		if client, is := c.Client.(adapters.Watcher); is {
-			x.Add(deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.BrokerSaw, Detail: client.Seen()})
-		}
+		x.Add(deliverylog.Event{Worker: c.Env.Worker, What: deliverylog.BrokerSaw, Detail: c.Client.Seen()})
 	}
 }
 

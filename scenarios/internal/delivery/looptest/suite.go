@@ -69,7 +69,7 @@ type brokerTraits struct {
 	deliveryLimit      int      // see [deliveryLimiter]
 	choosesStartOffset bool     // see [offsetChooser]
 	brokerNeverDoes    []string // see [simplifiedBroker]
-	brokerLease        string   // see [leaser]
+	brokerLease        string   // see [adapters.Broker]
 }
 
 // seenOnce is what the loop has done at least once, in any plan.

@@ -26,6 +26,7 @@ const stuckInTest = time.Second
 func played(t *testing.T, steps string, h handle, c config.Config) *playscenes.Outcome {
 	t.Helper()
 	loop := &adapters.Loop{
+		Faults: ownFaults(),
 		Broker: func(context.Context, int) (adapters.Broker, error) { return &memoryBroker{}, nil },
 		Body:   func(id string) []byte { return []byte("order " + id) },
 		Run: func(ctx context.Context, env adapters.LoopEnv) error {

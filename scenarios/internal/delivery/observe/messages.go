@@ -3,7 +3,6 @@ package observe
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	mathrand "math/rand/v2"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/envelope"
@@ -46,7 +46,7 @@ type Messages struct {
 
 // New makes the messages of a plan. Three UUIDs differ only in their first or last digit.
 func (s *Sender) New(n int) *Messages {
-	ms := &Messages{sender: s, customer: newUUID(), ids: map[int][]string{}}
+	ms := &Messages{sender: s, customer: uuid.NewV4().String(), ids: map[int][]string{}}
 	ms.names = []string{ms.customer, "<customer>"}
 	if s.Kinds != nil {
 		n = len(s.Kinds)
@@ -72,7 +72,7 @@ func (ms *Messages) UseIDs(patterns []string) {
 	if patterns == nil {
 		return
 	}
-	shared := newUUID()
+	shared := uuid.NewV4().String()
 	ms.names = append(ms.names, shared, "<id>")
 	for k, pattern := range patterns {
 		ms.All[k].ID = strings.ReplaceAll(pattern, IDPlaceholder, shared)
@@ -121,7 +121,7 @@ func (ms *Messages) subjects() []adapters.Message {
 func (ms *Messages) newID(k int) string {
 	s := ms.sender
 	if s.ID == nil {
-		id := newUUID()
+		id := uuid.NewV4().String()
 		ms.name(id, k)
 		return id
 	}
@@ -194,14 +194,6 @@ func (ms *Messages) IsNamedIn(k int, content []byte) bool {
 		forms = append(forms, []byte(url.QueryEscape(id)), []byte(url.PathEscape(id)), []byte(strings.ToUpper(id)))
 		return forms.IsIn(content)
 	})
-}
-
-func newUUID() string {
-	var b [16]byte
-	rand.Read(b[:])
-	b[6] = b[6]&0x0f | 0x40 // version 4
-	b[8] = b[8]&0x3f | 0x80 // variant
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // similar returns the id with another first digit, or another last one.

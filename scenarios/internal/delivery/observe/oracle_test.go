@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model/deliverylog"
@@ -98,7 +99,7 @@ func TestMaskHidesGeneratedValues(t *testing.T) {
 		{"constant", [3]string{"7", "7", "7"}, "7"},
 		{"sequence", [3]string{"7", "8", "9"}, "<serial>"},
 		{"random number", [3]string{"7", "9", "8"}, ""},
-		{"uuid", [3]string{"pay " + newUUID(), "pay " + newUUID(), "pay " + newUUID()}, "pay <uuid>"},
+		{"uuid", [3]string{"pay " + uuid.NewV4().String(), "pay " + uuid.NewV4().String(), "pay " + uuid.NewV4().String()}, "pay <uuid>"},
 		{"time", [3]string{ago(time.Minute), ago(time.Second), ago(0)}, "<time>"},
 		{"other id", [3]string{"subscription pay_aB3dE5gH7j", "subscription pay_kL9mN1pQ3r", "subscription pay_sT5uV7wX9y"}, "subscription <generated>"},
 		{"random fraction", [3]string{"0.123456789012345", "0.923456789012341", "0.523456789012342"}, ""},

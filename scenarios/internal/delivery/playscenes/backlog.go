@@ -3,13 +3,10 @@ package playscenes
 import (
 	"context"
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
-	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -78,53 +75,6 @@ func (s *Series) playLastScenes(ctx context.Context) (*Outcome, error) {
 			ended = append(ended, o)
 		}
 	}
-	s.report.Gaps = append(s.report.Gaps, gapOfBatches(ended))
+	s.report.Gaps = append(s.report.Gaps, "a full batch if it holds more messages than the backlog; let a batch hold at most 10 in the test")
 	return s.firstConfirmed(ctx, ended)
-}
-
-// gapOfBatches names a size in any case, because a timer may have ended the batches that the kit has seen.
-func gapOfBatches(outcomes []Outcome) string {
-	largest := 0
-	for _, o := range outcomes {
-		if IsBacklog(o.Scene.Plan) {
-			largest = max(largest, batchSize(o))
-		}
-	}
-	if largest == 0 {
-		return "a full batch, because no batch was seen to fill; if your code has batches, let them hold at most 10 in the test"
-	}
-	return fmt.Sprintf("a full batch if it holds more than %d messages, because the backlog went in parts of that size", largest)
-}
-
-var rowsOfReply = regexp.MustCompile(` → (?:INSERT 0 |UPDATE |DELETE |COPY |OK, )?(\d+)(?:$| rows)`)
-
-// batchSize returns the size of the equal parts into which statements or commits have cut a backlog, or zero.
-func batchSize(o Outcome) (size int) {
-	type part struct {
-		request string // empty: a commit
-		size    int
-	}
-	parts := map[part]int{}
-	committedWith := map[int64]int{} // messages, by the commit's offset
-	for _, e := range o.Log.Events {
-		if e.What == deliverylog.OffsetCommitted || e.What == deliverylog.UnseenCommit {
-			committedWith[e.Offset]++
-		} else if match := rowsOfReply.FindStringSubmatch(e.Detail); match != nil {
-			rows, _ := strconv.Atoi(match[1])
-			parts[part{e.Detail, rows}]++
-		}
-	}
-	for _, messages := range committedWith {
-		parts[part{size: messages}]++
-	}
-	backlog := len(o.Scene.Plan.Keys)
-	for p, times := range parts {
-		isOfEachMessage := times >= backlog
-		isRepeated := times > 1 || o.Log.OfRelay() // that log has a relay's request only once
-		isPart := 1 < p.size && p.size < backlog
-		if isPart && isRepeated && !isOfEachMessage {
-			size = max(size, p.size)
-		}
-	}
-	return size
 }

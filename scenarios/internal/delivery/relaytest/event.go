@@ -73,13 +73,8 @@ func contentOf(p adapters.Publication) []byte {
 
 // look asks the broker what it holds.
 func (x *execution) look(ctx context.Context) {
-	recorder, is := x.Broker.(adapters.Recorder)
-	if !is {
-		x.Fail("the broker of a relay has to implement adapters.Recorder")
-		return
-	}
 	var err error
-	x.published, err = recorder.Published(ctx)
+	x.published, err = x.Broker.Published(ctx)
 	x.Check("ask the broker what it holds", err)
 	x.findDeadLetters(ctx)
 	x.Mu.Lock()

@@ -35,13 +35,7 @@ func (x *execution) open(ctx context.Context, worker int) *process {
 	if p.Program == nil {
 		return nil
 	}
-	client, is := p.Client.(adapters.Interceptor)
-	if !is {
-		x.Fail("the broker's proxy has to implement adapters.Interceptor for a relay")
-		x.Check("close a program", p.Close(ctx))
-		return nil
-	}
-	client.OnPublish(func(content []byte) (bool, func()) { return x.atPublish(ctx, p, content) })
+	p.Client.OnPublish(func(content []byte) (bool, func()) { return x.atPublish(ctx, p, content) })
 	return p
 }
 

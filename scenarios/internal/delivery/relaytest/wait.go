@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
@@ -76,7 +75,7 @@ func (x *execution) awaitFirst(ctx context.Context) {
 	}
 	why := "its messages do not hold the event's ID; keep e.ID in the body, the key or a header"
 	if len(x.published) == 0 {
-		relay := x.relays()[0].Client.(adapters.Interceptor)
+		relay := x.relays()[0].Client
 		why = cmp.Or(relay.PublishTrouble(), fmt.Sprintf("it has sent nothing that the broker has kept; if it polls less often than every %v, shorten that in the test", limit))
 	}
 	if last := rig.Locked(&x.Mu, func() string { return x.lastError }); last != "" {

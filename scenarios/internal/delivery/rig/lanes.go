@@ -130,8 +130,8 @@ func (r *Rig) Enter(ctx context.Context, n Need) (l *Lane, leave func(), err err
 }
 
 func (r *Rig) takeLane(ctx context.Context, n Need) (*Lane, error) {
-	for n.ClosesOthers && len(r.idle) > 1 {
-		if err := (<-r.idle).Close(); err != nil {
+	if n.ClosesOthers {
+		if err := r.CloseOtherLanes(); err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,7 @@ func (seen RequestNames) Next(in *Run, r *proxy.Request) plan.RequestName {
 	kind := plan.KindOf(verb, strings.ReplaceAll(statement.Kind(r), in.Lane.Namespace, ""))
 	seen[kind]++
 	if seen[kind] == 1 {
-		in.rig.statementNames.Store(kind, statement.Name(r))
+		in.rig.statementNames.Store(kind, statement.NameWithTable(r))
 	}
 	return plan.RequestName{Kind: kind, Nth: seen[kind]}
 }

@@ -70,12 +70,10 @@ func (w *Worker) connect(ctx context.Context, offset int64) (err error) {
 	if c, is := w.client.(Refuser); is {
 		c.OnGiveBack(func(offset int64) { w.update(func() { w.givenBack = append(w.givenBack, offset) }) })
 	}
-	if c, is := w.client.(adapters.Interceptor); is {
-		c.OnPublish(func(content []byte) (refuse bool, loseAck func()) {
-			w.update(func() { w.published = append(w.published, slices.Clone(content)) })
-			return false, nil
-		})
-	}
+	w.client.OnPublish(func(content []byte) (refuse bool, loseAck func()) {
+		w.update(func() { w.published = append(w.published, slices.Clone(content)) })
+		return false, nil
+	})
 	return nil
 }
 
@@ -116,7 +114,7 @@ func (w *Worker) awaitStart(ctx context.Context, within time.Duration) error {
 
 // isReady reports whether the loop has joined its group and waits for messages, as far as its proxy can tell.
 func (w *Worker) isReady() bool {
-	if watcher, is := w.client.(adapters.Watcher); is && !watcher.IsConsuming() {
+	if !w.client.IsConsuming() {
 		return false
 	}
 	if fetcher, is := w.client.(Fetcher); is && !fetcher.HasFetched() {
@@ -176,7 +174,7 @@ func (w *Worker) Give(ctx context.Context, m adapters.Outgoing, isAgain bool) er
 		w.givenBack = nil
 		w.published = nil
 	})
-	offset, err := Send(ctx, w.broker, m)
+	offset, err := w.broker.Send(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -191,17 +189,6 @@ func (w *Worker) Give(ctx context.Context, m adapters.Outgoing, isAgain bool) er
 		w.next[m.Partition] = offset + 1
 	}
 	return nil
-}
-
-// Send publishes a message in the way that the broker offers.
-func Send(ctx context.Context, b adapters.Broker, m adapters.Outgoing) (offset int64, err error) {
-	if sender, is := b.(adapters.Sender); is {
-		return sender.Send(ctx, m)
-	}
-	if len(m.Headers) > 0 {
-		return 0, errors.New("this broker takes no headers")
-	}
-	return b.Publish(ctx, m.Partition, m.Key, m.Body)
 }
 
 // End returns what the loop has done with its message. It returns false while the loop still works on it.

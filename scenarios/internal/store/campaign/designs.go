@@ -8,6 +8,7 @@ import (
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
@@ -48,19 +49,19 @@ func (g *Campaign) addDesigns(r *checker.Report, t *Totals) {
 		const blocks = "an expired record blocks its key until Prune runs; Contract: scenarios.Contract{Retention: model.ByItself} forbids that"
 		lines = append(lines, note.Add(r, note.Caveat, blocks))
 	}
-	if p.Plug != nil && p.Plug.KeptFor() > 0 {
+	if p.Plug != nil && p.Observed.KeptFor > 0 {
 		const late = "window: a message was still refused %s after its completion, although the TTL is %s"
-		lines = append(lines, note.Add(r, note.Caveat, fmt.Sprintf(late, formatHours(p.Plug.KeptFor()), formatHours(p.Contract.Window))))
+		lines = append(lines, note.Add(r, note.Caveat, fmt.Sprintf(late, formatHours(p.Observed.KeptFor), formatHours(p.Contract.Window))))
 	}
-	if p.Plug != nil && p.Plug.SkippedPrune() != "" {
-		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, p.Plug.SkippedPrune()))
+	if p.Plug != nil && p.Functions.SkipsPrune {
+		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, storefuncs.SkippedPrune))
 	}
-	if p.Plug != nil && p.Plug.JobIsIdle() {
+	if p.Plug != nil && p.Observed.JobIsIdle {
 		r.Gaps = append(r.Gaps, note.Add(r, note.Untested, idleJob(p)))
 	}
 	needsAgeing := p.WindowIsTooLong() && p.Contract.Retention == model.ByItself
-	if needsAgeing && p.Plug != nil && p.Plug.WhyNotAged() != "" {
-		note.Add(r, note.Probed, p.Plug.WhyNotAged())
+	if needsAgeing && p.Plug != nil && p.Observed.WhyNotAged != "" {
+		note.Add(r, note.Probed, p.Observed.WhyNotAged)
 	}
 	if p.IgnoresEffect {
 		lines = append(lines, note.Add(r, note.Caveat, "ignored: the effect that the completion by key makes with Call.Apply, because no transaction joins it to DONE"))

@@ -129,7 +129,7 @@ func (g *Campaign) fixOfKeys(f *diagnose.Failure) string {
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
 	wrong := f.Result.History.Operations[f.Judgement.Reason.WrongOperation-1].Key
 	isOfOtherConsumer := func(o history.Operation) bool { return o.Key.ID == wrong.ID && o.Key.Consumer != wrong.Consumer }
-	if g.found.NeedsClaim && g.found.Plug.IgnoresConsumer() && slices.ContainsFunc(shown, isOfOtherConsumer) {
+	if g.found.NeedsClaim && g.found.Observed.IgnoresConsumer && slices.ContainsFunc(shown, isOfOtherConsumer) {
 		return fixOfMissingConsumer
 	}
 	return fixOfConfusedKeys

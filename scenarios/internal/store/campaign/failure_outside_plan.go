@@ -95,7 +95,7 @@ func (g *Campaign) harnessHint(result *run.Result, r *checker.Reason) string {
 		return "An UNLOGGED table or a commit without a flush does that. If you accept it, set Contract.LosesOnCrash."
 	case g.found.NeedsClaim && r.Invariant == model.NoEarlySteal && follows(model.Extend, shown, r):
 		return "That lease is what Extend has promised: it must return an error if it has not prolonged the claim."
-	case g.found.NeedsClaim && r.Invariant == model.ForgottenAfterWindow && g.found.Plug.JobKeepsRecords():
+	case g.found.NeedsClaim && r.Invariant == model.ForgottenAfterWindow && g.found.Observed.JobKeepsRecords:
 		return "Before the plans, the kit ran Prune on such a record, and that did not end it either."
 	case g.outside.noEffects && r.Invariant == model.NoLostEffect:
 		return "Harness.Effects found no effect at all, even for new messages without a fault: either none is written, or it reads another place."

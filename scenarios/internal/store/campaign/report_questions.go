@@ -52,7 +52,7 @@ func (g *Campaign) hasShortTTL() bool {
 // statedContract lacks the facts that the kit has observed, or has derived from the fields of a store.
 func (g *Campaign) statedContract() model.Contract {
 	if g.found.Plug != nil {
-		return g.found.Plug.StatedContract()
+		return g.found.Functions.Contract
 	}
 	return g.Target.Contract
 }

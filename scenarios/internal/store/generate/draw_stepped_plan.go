@@ -36,7 +36,7 @@ func (d *planDrawer) steppedPlan() *plan.Plan {
 	}
 	for len(d.p.Steps) < length {
 		s, worker := d.sequences.Draw(d.t, ""), d.anyWorker()
-		d.addSequence(s, worker, d.chooseKey(s, d.intn(len(d.keys))))
+		s.add(d, worker, d.chooseKey(s, d.intn(len(d.keys))))
 	}
 	d.claimEveryMessage()
 	return d.p

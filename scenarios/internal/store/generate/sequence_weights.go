@@ -1,30 +1,35 @@
 package generate
 
+import "github.com/effectonce/effectonce/scenarios/internal/plan"
+
 // sequence is a short sequence of steps that belong together, such as a claim, a wait and a takeover. A plan is drawn
 // from sequences, because single random steps would seldom hit a bug that needs four steps in a row.
-type sequence int
+type sequence struct {
+	add        func(d *planDrawer, w, k int) // for worker w and the message with index k
+	needsClaim bool                          // so its message must not be DONE
+}
 
-const (
-	beginMessage sequence = iota
-	finishMessage
-	takeOver
-	presentClaim
-	forgetMessage
-	redeliver
-	loseBeginReply
-	loseFinishReply
-	pruneRecords
-	changeTime
-	lookUp
-	crashWorker
-	skewClock
-	cancelCall
-	takeOverOften
-	releaseClaim
-	extendLease
-	deadLetterMessage
-	replayDeadLetter
-	deliverBatch
+var (
+	beginMessage      = sequence{add: func(d *planDrawer, w, k int) { d.begin(w, k, plan.NoFault) }}
+	finishMessage     = sequence{add: func(d *planDrawer, w, k int) { d.finish(w, k, plan.NoFault) }, needsClaim: true}
+	takeOver          = sequence{add: (*planDrawer).takeOver, needsClaim: true}
+	presentClaim      = sequence{add: func(d *planDrawer, _, k int) { d.presentStaleClaim(k) }, needsClaim: true}
+	forgetMessage     = sequence{add: (*planDrawer).forget}
+	redeliver         = sequence{add: (*planDrawer).redeliver}
+	loseBeginReply    = sequence{add: (*planDrawer).loseBeginReply}
+	loseFinishReply   = sequence{add: (*planDrawer).loseFinishReply, needsClaim: true}
+	pruneRecords      = sequence{add: (*planDrawer).prune}
+	changeTime        = sequence{add: func(d *planDrawer, _, k int) { d.moveClock(k) }}
+	lookUp            = sequence{add: (*planDrawer).lookUpTwice}
+	crashWorker       = sequence{add: func(d *planDrawer, w, _ int) { d.crash(w) }}
+	skewClock         = sequence{add: func(d *planDrawer, w, _ int) { d.skewClockOf(w) }}
+	cancelCall        = sequence{add: (*planDrawer).cancel}
+	takeOverOften     = sequence{add: (*planDrawer).takeOverRepeatedly}
+	releaseClaim      = sequence{add: (*planDrawer).release, needsClaim: true}
+	extendLease       = sequence{add: (*planDrawer).extend, needsClaim: true}
+	deadLetterMessage = sequence{add: (*planDrawer).bury, needsClaim: true}
+	replayDeadLetter  = sequence{add: (*planDrawer).replay}
+	deliverBatch      = sequence{add: (*planDrawer).batch}
 )
 
 // weightedSequences lists each sequence as often as its weight says. The order counts, too: rapid prefers the front of a

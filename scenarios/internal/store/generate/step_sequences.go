@@ -8,70 +8,23 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// addSequence adds the steps of a sequence, for worker w and the message with index k.
-func (d *planDrawer) addSequence(s sequence, w, k int) {
-	switch s {
-	case beginMessage:
-		d.begin(w, k, plan.NoFault)
-	case finishMessage:
+func (d *planDrawer) redeliver(w, k int) {
+	if d.keys[k].state == model.Processing {
 		d.finish(w, k, plan.NoFault)
-	case takeOver:
-		d.takeOver(w, k)
-	case presentClaim:
-		d.presentStaleClaim(k)
-	case forgetMessage:
-		d.forget(w, k)
-	case redeliver:
-		if d.keys[k].state == model.Processing {
-			d.finish(w, k, plan.NoFault)
-		}
-		d.begin(w, k, plan.NoFault)
-	case loseBeginReply:
-		d.loseBeginReply(w, k)
-	case loseFinishReply:
-		d.finish(w, k, d.anyReplyFault())
-		d.finish(d.keys[k].holder, k, plan.NoFault)
-	case pruneRecords:
-		d.prune(w, k)
-	case changeTime:
-		d.moveClock(k)
-	case lookUp:
-		d.lookUpTwice(w, k)
-	case crashWorker:
-		d.crash(w)
-	case skewClock:
-		d.skewClockOf(w)
-	case releaseClaim:
-		d.release(w, k)
-	case extendLease:
-		d.extend(w, k)
-	case deadLetterMessage:
-		d.bury(w, k)
-	case replayDeadLetter:
-		d.replay(w, k)
-	case cancelCall:
-		d.cancel(w, k)
-	case takeOverOften:
-		d.takeOverRepeatedly(w, k)
-	case deliverBatch:
-		d.batch(w, k)
 	}
+	d.begin(w, k, plan.NoFault)
 }
 
-// needsClaim reports whether the sequence needs a message that is not DONE.
-func (s sequence) needsClaim() bool {
-	switch s {
-	case finishMessage, takeOver, presentClaim, loseFinishReply, releaseClaim, extendLease, deadLetterMessage:
-		return true
-	}
-	return false
+func (d *planDrawer) loseFinishReply(w, k int) {
+	d.finish(w, k, d.anyReplyFault())
+	d.finish(d.keys[k].holder, k, plan.NoFault)
 }
 
 // chooseKey returns the message for a sequence: usually k. If the sequence needs a claim but k is DONE for good, it takes
 // another message, or adds a new one. A store that forgets by itself does not do so while a plan runs, so all messages
 // would soon be DONE.
 func (d *planDrawer) chooseKey(s sequence, k int) int {
-	if !s.needsClaim() || d.keys[k].state != model.Done || d.Prunes && d.Contract.Retention == model.UntilPruned {
+	if !s.needsClaim || d.keys[k].state != model.Done || d.Prunes && d.Contract.Retention == model.UntilPruned {
 		return k
 	}
 	if i := slices.IndexFunc(d.keys, func(e keyEstimate) bool { return e.state != model.Done }); i >= 0 {

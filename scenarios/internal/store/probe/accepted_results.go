@@ -38,7 +38,7 @@ func acceptedResults(ctx context.Context, b *sandbox.Sandbox, h *worker.Handle) 
 		switch {
 		case err != nil:
 			gaps = append(gaps, r.name+", for which the store returns an error")
-		case len(stored) == 0 && h.Plug.ReplaysIfHeld():
+		case len(stored) == 0 && h.Observed.ReplaysIfHeld:
 			gaps = append(gaps, r.name+", which looks like a held message without ErrBusy")
 		case r.mayChange && duplicate.Record.State == model.Done && !bytes.Equal(duplicate.Record.Result, stored):
 			gaps = append(gaps, r.name+", which the store changes: a duplicate got other bytes")

@@ -3,12 +3,10 @@ package probe_test
 import (
 	"context"
 	"errors"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/effectonce/effectonce/adapters/memory"
-	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/fixture/testharness"
@@ -113,27 +111,5 @@ func TestControlThatFailsIsRefused(t *testing.T) {
 	h.Control = func(context.Context, string) error { return errors.New("wrong password") }
 	if _, err := probed(t, h); err == nil || !strings.Contains(err.Error(), "Control fails, although the server accepts connections: wrong password") {
 		t.Errorf("error %v, want one about Control", err)
-	}
-}
-
-// A pool that was opened before the test is the usual case.
-func TestServerWithoutUpstreamIsNamed(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux tells how much a process has sent")
-	}
-	h, server := servers.Redis(t), servers.NeedRedis(t)
-	pool, err := redis.Open(t.Context(), server.DSN(), redis.Options{Namespace: "pool"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { pool.Close() })
-	h.Upstream, h.Control, h.Settled, h.Server, h.Process = "", nil, nil, scenarios.Server{}, nil
-	h.Contract.SharedNamespace = true
-	h.Open = func(context.Context, scenarios.Env) (model.Store, error) { return unclosed{pool}, nil }
-	if gaps, err := probed(t, h); err != nil || !strings.Contains(gaps, "every call sent something to "+server.Addr) {
-		t.Errorf("error %v, gaps %q; want one that names %s", err, gaps, server.Addr)
-	}
-	if gaps, err := probed(t, testharness.Memory()); err != nil || strings.Contains(gaps, "every call sent") {
-		t.Errorf("a store in memory: error %v, gaps %q", err, gaps)
 	}
 }

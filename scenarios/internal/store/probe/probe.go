@@ -50,7 +50,6 @@ func Store(ctx context.Context, t target.Target, server *sandbox.Server, c *conf
 		found.Gaps = t.Gaps()
 	}
 	found.Gaps = slices.Concat(found.Gaps, first.Plugged.Gaps, t.NearMisses(&first.Capabilities), refusedKeys(t.Contract))
-	found.Gaps = append(found.Gaps, missingUpstream(ctx, here, first)...)
 	if first.Replays {
 		results, gaps := acceptedResults(ctx, here, first)
 		found.Capabilities.UnusualResults = results

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/effectonce/effectonce/adapters"
 )
 
 // Call has the arguments that a store reads through adapters.Call.
@@ -11,7 +13,7 @@ type Call struct {
 	Consumer, ID string
 	Now          time.Time
 	Lease        time.Duration
-	Effect       EffectCounter
+	Effect       adapters.EffectCounter
 	ExtraArguments
 	Replayed *Replayed      // nil: the call is no Begin
 	Used     *UsedArguments // nil: only the observer needs it

@@ -12,14 +12,6 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// EffectCounter repeats adapters.EffectCounter, because that package imports this one.
-type EffectCounter interface {
-	Apply(ctx context.Context) error
-	ApplyTx(ctx context.Context, insert func(statement string) error) error
-	Statement() string
-	PutAside()
-}
-
 // Ledger has the effects of one namespace. The table of a Database holds only the number of an effect, because the ids of a plan
 // have any length and any bytes.
 type Ledger struct {

@@ -4,18 +4,14 @@ import (
 	"context"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 )
-
-// FakeClock is the part of adapters.FakeClock that a handle needs.
-type FakeClock interface {
-	Do(ctx context.Context, f func(context.Context))
-}
 
 // clockedHandle makes each call of a handle on the fake clock.
 type clockedHandle struct {
 	*handle
-	clock FakeClock
+	clock adapters.FakeClock
 }
 
 func (h clockedHandle) Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (r model.Record, granted bool, err error) {

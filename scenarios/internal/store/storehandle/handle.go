@@ -46,7 +46,7 @@ func (s *NamespaceState) keep(c heldClaim) string {
 	return token
 }
 
-// handle is one worker's store behind the interfaces of the model. PluggedFunctions tells the kit which of them to call.
+// handle is one worker's store behind the interfaces of the model. Probed tells the kit which of them to call.
 type handle struct {
 	functions *storefuncs.Functions
 	observed  *storeprobe.Observed
@@ -55,79 +55,9 @@ type handle struct {
 	shared    bool   // with the other workers, so that Close leaves it open
 }
 
-// PluggedFunctions returns the operations that the store has, its fixed lease, what a pass does not check, and what
-// keeps growing.
-func (h *handle) PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string) {
-	available := map[model.Kind]bool{
-		model.Complete:      h.functions.CompleteByKey != nil,
-		model.CompleteClaim: h.functions.Complete != nil,
-		model.CommitEffect:  h.observed.Commits,
-		model.Release:       h.functions.Release != nil,
-		model.Extend:        h.functions.Extend != nil,
-		model.Prune:         h.functions.Prune != nil,
-	}
-	for kind, isAvailable := range available {
-		if isAvailable {
-			has = append(has, kind)
-		}
-	}
-	return has, h.functions.Lease, h.observed.Gaps, h.observed.Grows
-}
-
-// StatedContract is the field Contract of the store, as the test has written it.
-func (h *handle) StatedContract() model.Contract { return h.functions.Contract }
-
-// Ages reports whether plans make the data older instead of waiting, and whether that also ends the leases.
-func (h *handle) Ages() (data, leases bool) { return h.observed.Ages, h.observed.AgesLeases }
-
-// WhyNotAged says what the check of ageing has seen, if it has failed.
-func (h *handle) WhyNotAged() string { return h.observed.WhyNotAged }
-
-// BindsClaims reports whether only the store that made a claim can use it.
-func (h *handle) BindsClaims() bool { return h.observed.BindsClaims }
-
-// KeptFor is an age far beyond the TTL at which a DONE record was still refused. It is zero if the probe has seen none.
-func (h *handle) KeptFor() time.Duration { return h.observed.KeptFor }
-
-// JobIsIdle reports whether Prune goes by a clock that the plans cannot move.
-func (h *handle) JobIsIdle() bool { return h.observed.JobIsIdle }
-
-// IgnoresConsumer reports whether the store gets only the id of a message.
-func (h *handle) IgnoresConsumer() bool { return h.observed.IgnoresConsumer }
-
-// JobKeepsRecords reports whether an expired record has outlasted Prune.
-func (h *handle) JobKeepsRecords() bool { return h.observed.JobKeepsRecords }
-
-// StoredKeys is [model.Contract.AcceptsKey] for a store that fails open. It is nil if that changes nothing.
-func (h *handle) StoredKeys() (accepts func(consumer, id string) error, gap string) {
-	return h.observed.StoresKey, h.observed.UnstorableKeys
-}
-
-// IsOnAnyServer reports whether the store comes from adapters.OnServer.
-func (h *handle) IsOnAnyServer() bool { return h.functions.IsOnAnyServer }
-
-// SkippedPrune says why the kit does not call the store's Prune. It is empty if it does, or there is none.
-func (h *handle) SkippedPrune() string {
-	if !h.functions.SkipsPrune {
-		return ""
-	}
-	return storefuncs.SkippedPrune
-}
-
-// Infallible says why plans cannot let the effect fail. It is empty if they can.
-func (h *handle) Infallible() string { return h.observed.Infallible }
-
-// Designs reports whether the store keeps results, and fingerprints.
-func (h *handle) Designs() (results, fingerprints bool) {
-	return h.observed.KeepsResults, h.functions.ErrMismatch != nil
-}
-
-// ReplaysIfHeld reports whether an empty result means that the message is held.
-func (h *handle) ReplaysIfHeld() bool { return h.observed.ReplaysIfHeld }
-
-// EffectByKey reports whether a completion by key commits the effect, or makes it where the kit cannot judge it.
-func (h *handle) EffectByKey() (commits, isIgnored bool) {
-	return h.observed.ByKeyEffect == storeprobe.EffectInTransaction, h.observed.ByKeyEffect == storeprobe.EffectOutsideTransaction
+// Probed returns the functions as the test has written them, and what the probes have seen of them.
+func (h *handle) Probed() (*storefuncs.Functions, *storeprobe.Observed) {
+	return h.functions, h.observed
 }
 
 // CommitByKey is Complete with an effect, which cannot fail.

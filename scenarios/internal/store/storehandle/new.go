@@ -2,6 +2,7 @@
 package storehandle
 
 import (
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
 	"github.com/effectonce/effectonce/scenarios/internal/store/storeprobe"
@@ -16,9 +17,9 @@ type StoreOrInbox interface {
 // Worker describes the surroundings of one worker's store.
 type Worker struct {
 	State  *NamespaceState
-	Prefix string    // of each consumer
-	Shared bool      // the other workers have the same store
-	Clock  FakeClock // nil: the store lives in real time
+	Prefix string             // of each consumer
+	Shared bool               // the other workers have the same store
+	Clock  adapters.FakeClock // nil: the store lives in real time
 }
 
 // New returns the handle of one worker.

@@ -4,18 +4,15 @@ import (
 	"context"
 	"fmt"
 	"time"
-)
 
-// fakeClock is the part of adapters.FakeClock that the probes need.
-type fakeClock interface {
-	Alone(ctx context.Context, f func(context.Context))
-}
+	"github.com/effectonce/effectonce/adapters"
+)
 
 // observeOnClockTimeout is shorter than on a server, because no call waits in real time.
 const observeOnClockTimeout = 20 * time.Second
 
 // observeOn runs observe on the fake clock, where a sleep takes no real time.
-func (o *observer) observeOn(ctx context.Context, clock fakeClock) error {
+func (o *observer) observeOn(ctx context.Context, clock adapters.FakeClock) error {
 	ctx, cancel := context.WithTimeout(ctx, observeOnClockTimeout)
 	defer cancel()
 	o.hasFakeClock = true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
 )
@@ -17,7 +18,7 @@ type Subject struct {
 	Reopen     func() (*storefuncs.Functions, error) // returns another worker's store
 	Prefix     string                                // of each consumer
 	IsInMemory bool
-	Clock      fakeClock // nil: the store lives in real time
+	Clock      adapters.FakeClock // nil: the store lives in real time
 
 	// Each of these functions is nil if the server does not offer it.
 	Statement func(number string) string     // returns the SQL of an effect

@@ -3,14 +3,15 @@ package target
 import (
 	"cmp"
 	"context"
-	"slices"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storeprobe"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// Plugged says how a store that names its functions, as in adapters.ByClaim, differs from one that implements the interfaces of
+// Plugged says how a store that names its functions, as in scenarios.ByClaim, differs from one that implements the interfaces of
 // the model. It is zero for the latter.
 type Plugged struct {
 	// NeedsClaim says that a worker completes or releases a message only after its own Begin was granted.
@@ -37,29 +38,17 @@ type Plugged struct {
 	UnstorableKeys string
 	// UnusualResults are those that the store takes.
 	UnusualResults []plan.ResultValue
-	Plug           Plug
+	// These are nil unless the store names its functions.
+	Plug      Plug
+	Functions *storefuncs.Functions
+	Observed  *storeprobe.Observed
 
 	noComplete, noPrune bool
 }
 
-// Plug is a handle of package adapters, which documents the methods.
+// Plug is a handle of package storehandle, which documents the methods.
 type Plug interface {
-	PluggedFunctions() (has []model.Kind, lease time.Duration, gaps, grows []string)
-	StatedContract() model.Contract
-	Infallible() string
-	Ages() (data, leases bool)
-	WhyNotAged() string
-	BindsClaims() bool
-	KeptFor() time.Duration
-	JobIsIdle() bool
-	JobKeepsRecords() bool
-	IgnoresConsumer() bool
-	StoredKeys() (accepts func(consumer, id string) error, gap string)
-	IsOnAnyServer() bool
-	SkippedPrune() string
-	Designs() (results, fingerprints bool)
-	ReplaysIfHeld() bool
-	EffectByKey() (commits, isIgnored bool)
+	Probed() (*storefuncs.Functions, *storeprobe.Observed)
 	CommitByKey(ctx context.Context, consumer, id string, now time.Time, e model.Effect) error
 	Carrying(ctx context.Context, otherPayload bool, result []byte) context.Context
 	Handle(ctx context.Context, key model.Key, now time.Time, lease time.Duration, result []byte, then model.Kind) (model.Record, bool, error)
@@ -98,40 +87,48 @@ func (p Plugged) WithoutInterface(name string) string {
 	return "no " + name
 }
 
-// keepNamedFunctions removes the interfaces behind which a handle of package adapters has no function.
+// keepNamedFunctions removes the interfaces behind which a handle of package storehandle has no function.
 func (c *Capabilities) keepNamedFunctions(handle any) {
 	named, ok := handle.(Plug)
 	if !ok {
 		return
 	}
-	has, lease, gaps, grows := named.PluggedFunctions()
-	lacks := func(k model.Kind) bool { return !slices.Contains(has, k) }
+	f, o := named.Probed()
 	c.Plugged = Plugged{
-		NeedsClaim: true, FixedLease: lease, Gaps: gaps, Grows: grows,
-		noComplete: c.Store != nil && lacks(model.Complete),
-		noPrune:    lacks(model.Prune),
+		NeedsClaim:     true,
+		FixedLease:     f.Lease,
+		Gaps:           o.Gaps,
+		Grows:          o.Grows,
+		Infallible:     o.Infallible,
+		BindsClaims:    o.BindsClaims,
+		IsOnAnyServer:  f.IsOnAnyServer,
+		Ages:           o.Ages,
+		AgesLeases:     o.AgesLeases,
+		Replays:        o.KeepsResults,
+		Fingerprints:   f.ErrMismatch != nil,
+		CommitsByKey:   o.ByKeyEffect == storeprobe.EffectInTransaction,
+		IgnoresEffect:  o.ByKeyEffect == storeprobe.EffectOutsideTransaction,
+		StoresKey:      o.StoresKey,
+		UnstorableKeys: o.UnstorableKeys,
+		Plug:           named,
+		Functions:      f,
+		Observed:       o,
+		noComplete:     c.Store != nil && f.CompleteByKey == nil,
+		noPrune:        f.Prune == nil,
 	}
-	c.Infallible = named.Infallible()
-	c.BindsClaims = named.BindsClaims()
-	c.IsOnAnyServer = named.IsOnAnyServer()
-	c.Plug = named
-	c.StoresKey, c.UnstorableKeys = named.StoredKeys()
-	c.Ages, c.AgesLeases = named.Ages()
-	c.Replays, c.Fingerprints = named.Designs()
-	c.CommitsByKey, c.IgnoresEffect = named.EffectByKey()
-	if lacks(model.Prune) {
+	if f.Prune == nil {
 		c.Pruner = nil
 	}
-	if lacks(model.CompleteClaim) {
+	if f.Complete == nil {
 		c.Fencer = nil
 	}
-	if lacks(model.CommitEffect) {
+	if !o.Commits {
 		c.Committer = nil
 	}
-	if lacks(model.Release) {
+	if f.Release == nil {
 		c.Releaser = nil
 	}
-	if lacks(model.Extend) {
+	if f.Extend == nil {
 		c.Extender = nil
 	}
 }

@@ -31,7 +31,7 @@ func ContextOf(ctx context.Context, s *plan.Step) (context.Context, context.Canc
 // Call makes one call and fills in the answers. Several steps are the messages of one batch.
 func (w *Worker) Call(ctx context.Context, steps []plan.Step, h *Handle, ops []history.Operation) error {
 	if h.process != nil {
-		return h.process.call(ctx, steps, ops, w.clock.Epoch)
+		return h.process.call(ctx, steps, ops)
 	}
 	h.alive.endWithin(&steps[0])
 	defer h.alive.keep()

@@ -1,8 +1,8 @@
 package worker
 
 import (
-	"bufio"
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"os"
@@ -17,7 +17,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/target"
 )
 
-// Process is a worker process as its parent sees it. Orders go down one pipe, one line each, and answers come up
+// Process is a worker process as its parent sees it. Orders go down one pipe, and answers come up
 // another one. Its standard output is for people and is never parsed.
 type Process struct {
 	worker    int // whom it serves as
@@ -26,10 +26,11 @@ type Process struct {
 	temporary string // its folder for temporary files
 
 	exchanging sync.Mutex // held from an order to its answer
-	writing    sync.Mutex // held while a line is written
+	writing    sync.Mutex // held while an order is written
 	orders     *os.File
 	answers    *os.File
-	lines      *bufio.Reader
+	encoder    *gob.Encoder
+	decoder    *gob.Decoder
 
 	endWanted atomic.Bool // the kit asked it to end
 	stalled   atomic.Bool
@@ -73,7 +74,9 @@ func Start(p *Program) (*Process, error) {
 		return nil, errors.Join(err, orders.Close(), os.Remove(temporary))
 	}
 	defer answersIn.Close()
-	c := &Process{temporary: temporary, orders: orders, answers: answers, lines: bufio.NewReader(answers), printed: &tail{}, gone: make(chan struct{})}
+	c := &Process{temporary: temporary, orders: orders, answers: answers, printed: &tail{}, gone: make(chan struct{})}
+	c.encoder = gob.NewEncoder(orders)
+	c.decoder = gob.NewDecoder(answers)
 	c.cmd = exec.Command(program, p.Args...)
 	c.cmd.Env = append(append(os.Environ(), p.Env...), workerVariable(p.Store), exitWithoutRaceDelay(), "TMPDIR="+temporary, parentTemporary+"="+os.TempDir())
 	c.cmd.ExtraFiles = []*os.File{ordersOut, answersIn} // ordersFile and answersFile
@@ -114,66 +117,59 @@ func (c *Process) run(started chan<- error) {
 // open opens a store in the process. It must have the capabilities that this process found.
 func (c *Process) open(ctx context.Context, at Place, facts string) error {
 	c.worker = at.Worker
-	answer := ""
+	var got answer
 	err := timeout.Run(ctx, startLimit, func(context.Context) (err error) {
-		line, err := c.exchange(orderOpen + " " + at.print())
-		if err == nil {
-			answer = line
-		}
+		got, err = c.exchange(order{Verb: orderOpen, Place: at})
 		return err
 	})
-	switch failed, is := strings.CutPrefix(answer, answerFailed+" "); {
+	switch {
 	case err != nil && c.isGone():
 		c.reported.Store(true)
 		return fmt.Errorf("worker process w%d ended before it opened the store (%s). It must reach the call of Test or Explore with this harness. It printed:\n%s",
 			c.worker, exitText(c.ended), c.printed)
 	case err != nil:
 		return fmt.Errorf("worker process w%d did not open the store: %w", c.worker, err)
-	case is:
+	case got.HasFailed:
 		c.reported.Store(true)
-		return fmt.Errorf("in worker process w%d: %s", c.worker, failed)
-	case answer != answerReady+" "+facts:
-		return fmt.Errorf("worker process w%d opened another store than this process: %q, here %q", c.worker, strings.TrimPrefix(answer, answerReady+" "), facts)
+		return fmt.Errorf("in worker process w%d: %s", c.worker, got.Text)
+	case got.Text != facts:
+		return fmt.Errorf("worker process w%d opened another store than this process: %q, here %q", c.worker, got.Text, facts)
 	}
 	return nil
 }
 
 // send gives an order that has no answer. If it is lost, the next exchange fails.
-func (c *Process) send(order string) { _ = c.write(order) }
+func (c *Process) send(o order) { _ = c.write(o) }
 
-func (c *Process) write(order string) error {
+func (c *Process) write(o order) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	// A stalled process reads nothing, and a pipe holds only so much.
 	if err := c.orders.SetWriteDeadline(time.Now().Add(timeout.OfCall)); err != nil {
 		return err
 	}
-	_, err := c.orders.WriteString(order + "\n")
-	return err
+	return c.encoder.Encode(o)
 }
 
 // exchange gives an order and waits for its answer, or for the end of the process.
-func (c *Process) exchange(order string) (string, error) {
+func (c *Process) exchange(o order) (a answer, err error) {
 	c.exchanging.Lock()
 	defer c.exchanging.Unlock()
-	if err := c.write(order); err != nil {
-		return "", err
+	if err := c.write(o); err != nil {
+		return a, err
 	}
-	line, err := c.lines.ReadString('\n')
-	return strings.TrimSuffix(line, "\n"), err
+	err = c.decoder.Decode(&a)
+	return a, err
 }
 
-// done gives an order and reports whether the process answered that it is done.
-func (c *Process) done(ctx context.Context, limit time.Duration, order string) bool {
-	done := false
-	err := timeout.Run(ctx, limit, func(context.Context) error {
-		answer, err := c.exchange(order)
-		if err == nil && answer == answerDone {
-			done = true
-		}
+// done gives an order and reports whether the process has carried it out.
+func (c *Process) done(ctx context.Context, limit time.Duration, o order) bool {
+	var got answer
+	err := timeout.Run(ctx, limit, func(context.Context) (err error) {
+		got, err = c.exchange(o)
 		return err
 	})
-	return err == nil && done
+	return err == nil && !got.HasFailed
 }
 
 func (c *Process) isGone() bool {
@@ -209,13 +205,13 @@ func (c *Process) closeHandle() bool {
 	if c.endWanted.Load() || c.stalled.Load() || c.lost.Load() {
 		return false
 	}
-	return c.done(context.Background(), closeLimit, orderClose)
+	return c.done(context.Background(), closeLimit, order{Verb: orderClose})
 }
 
 // End closes the store and ends the process. It kills a process that does not end, and reports one that had crashed.
 func (c *Process) End() error {
 	if !c.endWanted.Load() && !c.stalled.Load() {
-		c.send(orderEnd)
+		c.send(order{Verb: orderEnd})
 		select {
 		case <-c.gone:
 		case <-time.After(closeLimit):

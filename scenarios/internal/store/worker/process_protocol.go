@@ -16,21 +16,40 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
-// The orders that a worker process takes, and its answers.
-const (
-	orderOpen   = "open"    // a store, at a Place: answerReady or answerFailed
-	orderClose  = "close"   // the store: answerDone
-	orderPlan   = "plan"    // begins a plan: no answer
-	orderClock  = "clock"   // sets the plan's time and the worker's skew: no answer
-	orderCall   = "call"    // makes the call of the given steps: its operations as lines of a history
-	orderWarmUp = "warm-up" // answerDone
-	orderPrune  = "prune"   // everything that is DONE: answerDone or answerFailed
-	orderEnd    = "end"     // the process ends
+// order is what a parent asks of its worker process. Both run the same binary, so gob can carry it.
+type order struct {
+	Verb verb
+	// Place is for orderOpen.
+	Place Place
+	// These are for orderPlan. Plan has no steps.
+	Plan           string
+	Epoch, Started time.Time
+	Advanced       time.Duration
+	// These are for orderClock.
+	Time, Skew time.Duration
+	// Number is that of a warm-up, or of the first operation of Steps.
+	Number int
+	Steps  []plan.Step
+}
 
-	answerReady  = "ready"
-	answerFailed = "failed"
-	answerDone   = "done"
+type verb string
+
+const (
+	orderOpen   verb = "open"
+	orderClose  verb = "close"
+	orderPlan   verb = "plan"  // begins a plan, and has no answer
+	orderClock  verb = "clock" // sets the plan's time and the worker's skew, and has no answer
+	orderCall   verb = "call"
+	orderWarmUp verb = "warm-up"
+	orderPrune  verb = "prune" // everything that is DONE
+	orderEnd    verb = "end"
 )
+
+type answer struct {
+	HasFailed  bool
+	Text       string // the facts of an opened store, or why it has not opened
+	Operations []history.Operation
+}
 
 // The files that a worker process finds open.
 const (
@@ -55,21 +74,6 @@ const workerHeader = "effectonce worker 1"
 // parentTemporary names the parent's folder for temporary files. The worker uses it once it has reached its harness.
 const parentTemporary = "TMPDIR_OF_PARENT"
 
-func (p *Place) print() string {
-	return fmt.Sprintf("namespace=%s worker=%d addr=%s", plan.Quote(p.Namespace), p.Worker, plan.Quote(p.Addr))
-}
-
-func parsePlace(text string) (*Place, error) {
-	p := &Place{}
-	if _, err := fmt.Sscanf(text, "namespace=%q worker=%d addr=%q", &p.Namespace, &p.Worker, &p.Addr); err != nil {
-		return nil, fmt.Errorf("want a namespace, a worker and an address: %w", err)
-	}
-	if got := p.print(); got != text || p.Worker < 1 {
-		return nil, fmt.Errorf("want %q", got)
-	}
-	return p, nil
-}
-
 // storeOfWorker is the name of the harness that this process is a worker of; empty: it is not a worker.
 func storeOfWorker() (store string, err error) {
 	text := os.Getenv(envWorker)
@@ -90,31 +94,28 @@ func workerVariable(store string) string {
 
 // startPlan begins a plan in the process, which may have served others.
 func (c *Process) startPlan(p *plan.Plan, w *Worker, advanced time.Duration) {
-	c.send(fmt.Sprintf("%s epoch=%s started=%s advanced=%d; %s", orderPlan, w.clock.Epoch.Format(time.RFC3339Nano),
-		w.clock.started.Format(time.RFC3339Nano), advanced, plan.With(p, nil).OneLine()))
+	c.send(order{Verb: orderPlan, Plan: plan.With(p, nil).OneLine(), Epoch: w.clock.Epoch, Started: w.clock.started, Advanced: advanced})
 	c.setClock(w)
 }
 
 func (c *Process) setClock(w *Worker) {
-	c.send(fmt.Sprintf("%s at=%v skew=%v", orderClock, w.Time, w.Skew))
+	c.send(order{Verb: orderClock, Time: w.Time, Skew: w.Skew})
 }
 
 func (c *Process) warmUp(ctx context.Context, number int) {
-	c.done(ctx, timeout.OfCall, fmt.Sprintf("%s %d", orderWarmUp, number))
+	c.done(ctx, timeout.OfCall, order{Verb: orderWarmUp, Number: number})
 }
 
-func (c *Process) pruneAll(ctx context.Context) bool { return c.done(ctx, timeout.OfCall, orderPrune) }
+func (c *Process) pruneAll(ctx context.Context) bool {
+	return c.done(ctx, timeout.OfCall, order{Verb: orderPrune})
+}
 
 // ErrKilled says that the kit killed the worker process during a call. The outcome is unknown then.
 var ErrKilled = errors.New("worker killed")
 
 // call makes a call in the process and reads its answers.
-func (c *Process) call(_ context.Context, steps []plan.Step, ops []history.Operation, epoch time.Time) error {
-	lines := make([]string, len(steps))
-	for i := range steps {
-		lines[i] = steps[i].Line()
-	}
-	answer, err := c.exchange(fmt.Sprintf("%s %d; %s", orderCall, ops[0].ID, strings.Join(lines, "; ")))
+func (c *Process) call(_ context.Context, steps []plan.Step, ops []history.Operation) error {
+	got, err := c.exchange(order{Verb: orderCall, Number: ops[0].ID, Steps: steps})
 	if err != nil {
 		c.lost.Store(true)
 		if c.endWanted.Load() {
@@ -125,16 +126,7 @@ func (c *Process) call(_ context.Context, steps []plan.Step, ops []history.Opera
 		}
 		return c.crashed()
 	}
-	printed := history.History{Epoch: model.InstantOf(epoch)}
-	answers := plan.SplitLines(answer)
-	if len(answers) != len(ops) {
-		return fmt.Errorf("worker: process w%d answered %d operations instead of %d", c.worker, len(answers), len(ops))
-	}
-	for i, line := range answers {
-		o, err := printed.ParseOperation(line)
-		if err != nil {
-			return err
-		}
+	for i, o := range got.Operations {
 		ops[i].Answer = o.Answer
 		ops[i].EffectFailed = o.EffectFailed
 	}

@@ -1,13 +1,11 @@
 package worker
 
 import (
-	"bufio"
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/effectonce/effectonce/model"
@@ -24,7 +22,7 @@ type server struct {
 	handle  *Handle // nil: no store is open
 	worker  *Worker
 	clock   Clock
-	answers *os.File
+	answers *gob.Encoder
 }
 
 // ServeIfWorker turns this process into a worker if the kit started it as one for this harness. It does not return then:
@@ -39,12 +37,12 @@ func ServeIfWorker(t target.Target) (other string, err error) {
 	if os.Remove(os.TempDir()) == nil {
 		os.Setenv("TMPDIR", os.Getenv(parentTemporary))
 	}
-	s := &server{target: t, answers: os.NewFile(answersFile, "answers")}
-	lines := make(chan string)
-	go readOrders(os.NewFile(ordersFile, "orders"), lines)
+	s := &server{target: t, answers: gob.NewEncoder(os.NewFile(answersFile, "answers"))}
+	orders := make(chan order)
+	go readOrders(gob.NewDecoder(os.NewFile(ordersFile, "orders")), orders)
 	// A panic of the store must not run the functions that the test has deferred, so another goroutine serves.
 	go goexit.Run(context.Background(), func() error {
-		os.Exit(s.serve(lines))
+		os.Exit(s.serve(orders))
 		return nil
 	}, func(err error) {
 		fmt.Fprintln(os.Stderr, err)
@@ -54,24 +52,23 @@ func ServeIfWorker(t target.Target) (other string, err error) {
 }
 
 // readOrders ends the process at once when the orders end, because the parent is gone then.
-func readOrders(orders *os.File, lines chan<- string) {
-	r := bufio.NewReader(orders)
+func readOrders(pipe *gob.Decoder, orders chan<- order) {
 	for {
-		line, err := r.ReadString('\n')
-		if err != nil {
+		var next order
+		if pipe.Decode(&next) != nil {
 			os.Exit(exitOrphan)
 		}
-		lines <- strings.TrimSuffix(line, "\n")
+		orders <- next
 	}
 }
 
-func (s *server) serve(lines <-chan string) int {
-	for line := range lines {
-		if line == orderEnd {
+func (s *server) serve(orders <-chan order) int {
+	for o := range orders {
+		if o.Verb == orderEnd {
 			break
 		}
-		if err := s.obey(line); err != nil {
-			panic(fmt.Sprintf("worker: order %q: %v", line, err))
+		if err := s.obey(o); err != nil {
+			panic(fmt.Sprintf("worker: order %q: %v", o.Verb, err))
 		}
 	}
 	s.close()
@@ -85,78 +82,52 @@ func (s *server) close() {
 	}
 }
 
-// answer writes one line. If the parent is gone, readOrders notices.
-func (s *server) answer(line string) { _, _ = s.answers.WriteString(line + "\n") }
+// answer ignores an error, because readOrders notices if the parent is gone.
+func (s *server) answer(a answer) { _ = s.answers.Encode(a) }
 
-func (s *server) obey(line string) error {
-	verb, rest, _ := strings.Cut(line, " ")
-	switch verb {
+func (s *server) obey(o order) error {
+	switch o.Verb {
 	case orderOpen:
-		return s.open(rest)
+		s.open(o.Place)
 	case orderClose:
 		s.close()
-		s.answer(answerDone)
+		s.answer(answer{})
 	case orderPlan:
-		return s.startPlan(rest)
+		return s.startPlan(o)
 	case orderClock:
-		return s.setClock(rest)
+		s.worker.Time = o.Time
+		s.worker.Skew = o.Skew
+		s.handle.SetClock(s.worker)
 	case orderWarmUp:
-		number := 0
-		if _, err := fmt.Sscanf(rest, "%d", &number); err != nil {
-			return err
-		}
-		s.handle.WarmUp(s.handle.alive, number, func(model.Kind) bool { return true })
-		s.answer(answerDone)
+		s.handle.WarmUp(s.handle.alive, o.Number, func(model.Kind) bool { return true })
+		s.answer(answer{})
 	case orderPrune:
-		if s.handle.Pruner == nil || s.handle.PruneAll(s.handle.alive, s.clock.Epoch) {
-			s.answer(answerDone)
-		} else {
-			s.answer(answerFailed)
-		}
+		isClean := s.handle.Pruner == nil || s.handle.PruneAll(s.handle.alive, s.clock.Epoch)
+		s.answer(answer{HasFailed: !isClean})
 	case orderCall:
-		return s.call(rest)
-	default:
-		return errors.New("unknown order")
+		return s.call(o.Number, o.Steps)
 	}
 	return nil
 }
 
 // open opens the store and answers with what it can do. The parent says when to warm it up.
-func (s *server) open(text string) error {
-	at, err := parsePlace(text)
-	if err != nil {
-		return err
-	}
+func (s *server) open(at Place) {
 	s.clock = NewClock(s.target, 0)
 	s.worker = &Worker{Number: at.Worker, HandleNumber: 1, clock: &s.clock, zone: time.UTC}
-	if err = s.target.Validate(); err == nil {
-		s.handle, err = Open(context.Background(), s.target, *at, s.worker, new(Asked))
+	err := s.target.Validate()
+	if err == nil {
+		s.handle, err = Open(context.Background(), s.target, at, s.worker, new(Asked))
 	}
 	if err != nil {
-		s.answer(answerFailed + " " + plan.Quote(secrets.Hide(err.Error())))
-		return nil
+		s.answer(answer{HasFailed: true, Text: plan.Quote(secrets.Hide(err.Error()))})
+		return
 	}
-	s.answer(answerReady + " " + s.target.Facts(&s.handle.Capabilities))
-	return nil
+	s.answer(answer{Text: s.target.Facts(&s.handle.Capabilities)})
 }
 
 // startPlan begins a plan: the worker remembers nothing of the one before.
-func (s *server) startPlan(text string) error {
-	clock, head, _ := strings.Cut(text, "; ")
-	var epoch, started string
-	var advanced int64
-	if _, err := fmt.Sscanf(clock, "epoch=%s started=%s advanced=%d", &epoch, &started, &advanced); err != nil {
-		return err
-	}
-	p, err := plan.Parse(head)
-	if err != nil {
-		return err
-	}
-	epochAt, err := time.Parse(time.RFC3339Nano, epoch)
-	if err != nil {
-		return err
-	}
-	startedAt, err := time.Parse(time.RFC3339Nano, started)
+func (s *server) startPlan(o order) error {
+	p, err := plan.Parse(o.Plan)
 	if err != nil {
 		return err
 	}
@@ -164,64 +135,33 @@ func (s *server) startPlan(text string) error {
 	if number > len(p.Zones) {
 		return fmt.Errorf("the plan has %d workers", len(p.Zones))
 	}
-	s.clock = NewClock(s.target, time.Duration(advanced))
+	s.clock = NewClock(s.target, o.Advanced)
 	// From here on the monotonic clock counts. The parent notices if the machine's clock was set meanwhile.
-	s.clock.Epoch, s.clock.started = epochAt, s.clock.started.Add(-time.Since(startedAt))
+	s.clock.Epoch, s.clock.started = o.Epoch, s.clock.started.Add(-time.Since(o.Started))
 	s.worker = &NewTeam(p, &s.clock, false)[number-1]
 	s.worker.HandleNumber = 1 // the parent numbers the handles
 	return nil
 }
 
-func (s *server) setClock(text string) error {
-	var at, skew string
-	if _, err := fmt.Sscanf(text, "at=%s skew=%s", &at, &skew); err != nil {
-		return err
-	}
-	var err, other error
-	s.worker.Time, err = time.ParseDuration(at)
-	s.worker.Skew, other = time.ParseDuration(skew)
-	s.handle.SetClock(s.worker)
-	return errors.Join(err, other)
-}
-
 // call makes the call of one step, or of the steps of a batch. The parent has prepared the same call, and records when
 // it happened.
-func (s *server) call(text string) error {
-	id, lines, _ := strings.Cut(text, "; ")
-	first := 0
-	if _, err := fmt.Sscanf(id, "%d", &first); err != nil {
-		return err
-	}
-	p := plan.Plan{Zones: make([]int, s.worker.Number), Keys: s.worker.keys}
-	for _, line := range plan.SplitLines(lines) {
-		if err := p.ParseStep(line); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.IsCall() || s.Verb == model.External }) {
-		return errors.New("a step is no call of the store")
-	}
-	ops := make([]history.Operation, len(p.Steps))
+func (s *server) call(first int, steps []plan.Step) error {
+	ops := make([]history.Operation, len(steps))
 	for i := range ops {
 		ops[i] = history.Operation{ID: first + i, Call: 1, Return: 2}
-		if !s.worker.Prepare(&p.Steps[i], s.handle, &ops[i]) {
+		if !s.worker.Prepare(&steps[i], s.handle, &ops[i]) {
 			return errors.New("the worker cannot make this call")
 		}
 	}
-	step := &p.Steps[0]
+	step := &steps[0]
 	ctx, cancel := ContextOf(s.handle.alive, step)
 	defer cancel()
-	if err := s.worker.Call(ctx, p.Steps, s.handle, ops); err != nil {
+	if err := s.worker.Call(ctx, steps, s.handle, ops); err != nil {
 		return err
 	}
 	if step.Fault == plan.NoFault || step.Fault.AtRequest() {
 		s.worker.Learn(step, &ops[0])
 	}
-	printed := history.History{Epoch: model.InstantOf(s.clock.Epoch)}
-	answers := make([]string, len(ops))
-	for i := range ops {
-		answers[i] = printed.PrintOperation(&ops[i])
-	}
-	s.answer(strings.Join(answers, "; ")) // a batch is one line, too
+	s.answer(answer{Operations: ops})
 	return nil
 }
