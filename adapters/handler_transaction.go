@@ -35,7 +35,6 @@ func execOf(tx any) (func(ctx context.Context, statement string) error, error) {
 
 func canCommit(v reflect.Value) bool { return v.MethodByName("Commit").IsValid() }
 
-// takesStatement reports whether a method is func(context.Context, string, ...any) with an error as its last result.
 func takesStatement(t reflect.Type) bool {
 	return t.NumIn() == 3 && t.IsVariadic() && t.In(0) == reflect.TypeFor[context.Context]() && t.In(1).Kind() == reflect.String &&
 		t.NumOut() > 0 && t.Out(t.NumOut()-1) == reflect.TypeFor[error]()
@@ -60,7 +59,6 @@ func gormPool(v reflect.Value) reflect.Value {
 	return pool
 }
 
-// fieldOf returns a field of a struct or of a pointer to one.
 func fieldOf(v reflect.Value, name string) reflect.Value {
 	if v.Kind() == reflect.Pointer {
 		v = v.Elem()

@@ -51,7 +51,6 @@ func reportInvariants(t *testing.T, r *checker.Report) {
 	}
 }
 
-// printsJSON reports whether the test runs under go test -json.
 func printsJSON() bool {
 	f := flag.Lookup("test.v")
 	return f != nil && f.Value.String() == "test2json"

@@ -93,7 +93,6 @@ func (d Database[DB]) harness() Harness {
 	return h
 }
 
-// open opens the connections of one worker.
 func (d Database[DB]) open(env Env) (DB, error) {
 	return d.Connect(env.Alive, env.Namespace, append([]string{env.Addr}, env.MoreAddrs...))
 }
@@ -137,7 +136,6 @@ func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 	return both
 }
 
-// each calls the functions that are not nil.
 func each(all ...func(ctx context.Context, namespace string) error) func(ctx context.Context, namespace string) error {
 	return func(ctx context.Context, namespace string) (err error) {
 		for _, do := range all {

@@ -75,7 +75,6 @@ func (d Database[DB]) respelled(query string) string {
 	return data.Respell(query)
 }
 
-// queryServer returns the first server that takes queries.
 func (d Database[DB]) queryServer() (adapters.Data, bool) {
 	for _, data := range d.Data {
 		if data.Query != nil {
@@ -98,7 +97,6 @@ func (d Database[DB]) queryHook(query string) openHook {
 	}
 }
 
-// funcHook connects to the servers directly, so no fault hits the function.
 func (d Database[DB]) funcHook(do func(context.Context, DB, Message) (adapters.Rows, error)) openHook {
 	return func(alive context.Context, namespace string) (hookFunc, error) {
 		db, err := d.Connect(alive, namespace, d.Upstreams)

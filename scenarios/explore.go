@@ -64,7 +64,6 @@ func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, er
 	return r, errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
 }
 
-// defaultName is for a harness without a name, where no test lends its own.
 func defaultName(h *Harness) string {
 	if tierOf(h) == "" {
 		return "store"
@@ -89,7 +88,6 @@ func targetOf(h *Harness) target.Target {
 	return target.Target{Harness: h}
 }
 
-// settings reads the options and the environment.
 func settings(opts []Option, short bool) (*config.Config, error) {
 	c, err := config.New(opts, short)
 	if err != nil {
@@ -98,7 +96,6 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 	return c, c.Locate(testing.Testing())
 }
 
-// verify runs plans until enough happened or one fails, and reports.
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	ctx, meter := activity.New(zones.WithSessions(ctx))
 	if say := c.Progress; say != nil {

@@ -24,7 +24,6 @@ func inert(text string) string {
 	return lines.String()
 }
 
-// inertError has the chain of another error, and its text by [inert].
 type inertError struct{ error }
 
 func (e inertError) Error() string { return inert(e.error.Error()) }

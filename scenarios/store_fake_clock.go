@@ -37,7 +37,6 @@ func InMemoryWithFakeClock(t *testing.T, open func() Store) Harness {
 	return inMemory(open, PerNamespace(func() adapters.FakeClock { return fakeclock.Start(t) }))
 }
 
-// onClock runs f on the fake clock, if there is one.
 func onClock(ctx context.Context, clock adapters.FakeClock, f func(context.Context)) {
 	if clock == nil {
 		f(ctx)

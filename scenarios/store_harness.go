@@ -96,7 +96,6 @@ func inMemory(open func() Store, clocks *Spaces[adapters.FakeClock]) Harness {
 	return b.harness()
 }
 
-// shareStores gives all workers of a namespace one store, which ends with that namespace.
 func (b *harnessBuilder) shareStores() {
 	type openOnce = func() (*storefuncs.Functions, error)
 	var stores sync.Map // of openOnce, by namespace
@@ -126,7 +125,6 @@ func (b *harnessBuilder) shareStores() {
 	b.Drop = each(closeStore, b.Drop)
 }
 
-// unusable returns a harness that fails with err when it is opened.
 func unusable(err error) Harness {
 	return Harness{Open: func(context.Context, Env) (model.Store, error) { return nil, err }}
 }
@@ -301,7 +299,6 @@ func (b *harnessBuilder) subject(ctx context.Context, namespace string, f *store
 	return s
 }
 
-// countValues says how often each value occurs in the tables of a namespace.
 func countValues(ctx context.Context, data adapters.Data, namespace string) (map[string]int, error) {
 	tables, err := data.Checksums(ctx, namespace)
 	if err != nil {

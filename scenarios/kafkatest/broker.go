@@ -19,7 +19,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// broker implements [adapters.Broker] with one topic and one group.
 type broker struct {
 	kafka        *kafka.Broker
 	topic, group string
@@ -116,7 +115,6 @@ func (b *broker) commitStart(ctx context.Context, offset int64) error {
 	return b.kafka.Commit(ctx, b.group, b.topic, start)
 }
 
-// SkipTo implements [adapters.Skipper].
 func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	for p := range b.partitions {
 		if err := b.kafka.SkipTo(ctx, b.topic, int32(p), offset); err != nil {
@@ -130,7 +128,6 @@ func (b *broker) Publish(ctx context.Context, partition int, key, body []byte) (
 	return b.Send(ctx, adapters.Outgoing{Partition: partition, Key: key, Body: body})
 }
 
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, m adapters.Outgoing) (int64, error) {
 	r := kafka.Record{Partition: int32(m.Partition), Key: m.Key, Value: m.Body}
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
@@ -175,7 +172,6 @@ func (b *broker) Rewind(ctx context.Context, partition int, offset int64) error 
 
 func (b *broker) Close() error { return b.kafka.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	broker     *broker
 	connection *kafka.Connection
@@ -240,13 +236,10 @@ func (c *client) activity() kafka.Activity {
 	return c.connection.Activity(c.broker.group, c.broker.topic)
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.activity().IsMember }
 
-// HasFetched implements [solo.Fetcher].
 func (c *client) HasFetched() bool { return len(c.activity().Fetches) > 0 }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.activity()
 	text := "not a member of the group"

@@ -15,7 +15,6 @@ type position struct {
 	offset    int64
 }
 
-// isInternal reports whether a topic belongs to the cluster itself.
 func isInternal(topic string) bool { return strings.HasPrefix(topic, "__") }
 
 // Elsewhere implements [adapters.Broker]. A consumer may write a copy on to another topic, and then commit it. Elsewhere reads
@@ -54,7 +53,6 @@ func (b *broker) topicsWithCopies(ctx context.Context) ([]string, error) {
 	}), err
 }
 
-// commitsOfReaders returns the committed offsets of each group that reads a topic, by partition.
 func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits [][]int64, err error) {
 	groups, _ := b.kafka.Traffic(topic)
 	if topic == b.topic {
@@ -72,7 +70,6 @@ func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits []
 	return commits, nil
 }
 
-// isOwn reports whether the kit has published a record of the loop's topic.
 func (b *broker) isOwn(r kafka.Record) bool {
 	b.publishing.Lock()
 	defer b.publishing.Unlock()

@@ -52,7 +52,6 @@ func failWrite(ctx context.Context, instance adapters.BrokerProxy, _ int) (hit f
 	return hitOf(b.kafka.FailNextWrite(ctx, b.topic))
 }
 
-// hitOf turns the broker's count of failed requests into the result of an injection.
 func hitOf(failed func() int, err error) (func() bool, error) {
 	if errors.Is(err, kafka.ErrNotSupported) {
 		err = adapters.ErrNotSupported
@@ -60,7 +59,6 @@ func hitOf(failed func() int, err error) (func() bool, error) {
 	return func() bool { return failed() > 0 }, err
 }
 
-// Disturb implements [adapters.Broker].
 func (b *broker) Disturb(ctx context.Context, d adapters.Disturbance, partition int) error {
 	err := kafka.ErrNotSupported
 	switch d {
@@ -91,10 +89,8 @@ func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, lose
 	})
 }
 
-// OnRebalance tells the log when the consumer learns that it may lose its partitions.
 func (c *client) OnRebalance(notify func()) { c.connection.OnRebalance(notify) }
 
-// OnMissingTopic tells the log when the consumer asks for a topic that does not exist.
 func (c *client) OnMissingTopic(notify func(name string)) {
 	c.connection.OnMissingTopic(func(name string) { notify(c.broker.shown(name)) })
 }
@@ -104,7 +100,6 @@ func (b *broker) Lease(context.Context) string {
 	return "the session timeout, or the rebalance timeout"
 }
 
-// NeverDoes lists what a pass has not checked.
 func (b *broker) NeverDoes() []string {
 	return []string{"gaps in offsets, aborted records and a start at the newest offset, because no plan on Kafka has them"}
 }

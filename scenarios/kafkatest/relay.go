@@ -29,7 +29,6 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 const acksQuestion = "the relay publishes to the topic %q without acks=all, so a crash of the partition's leader loses events " +
 	"that the outbox has marked as sent. Set RequiredAcks to kafka.RequireAll, sarama.WaitForAll or kgo.AllISRAcks()"
 
-// Published implements [adapters.Recorder].
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	topics, err := b.topics(ctx)
 	if err != nil {
@@ -57,10 +56,8 @@ func (b *broker) Published(ctx context.Context) (published []adapters.Publicatio
 	return published, nil
 }
 
-// OnPublish implements [adapters.Interceptor].
 func (c *client) OnPublish(hook adapters.PublishHook) { c.connection.OnPublish(hook) }
 
-// PublishTrouble implements [adapters.Interceptor].
 func (c *client) PublishTrouble() string {
 	if c.connection.NotKafka() != "" || c.connection.Requests() == 0 {
 		return c.Trouble()

@@ -8,14 +8,12 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// addressOf returns the login of a configuration, at a host:port without TLS.
 func addressOf(c *mysql.Config, addr string) (scenarios.Address, error) {
 	host, port, err := net.SplitHostPort(addr)
 	a := scenarios.Address{Scheme: "mysql", Host: host, Port: port, User: c.User, Password: c.Passwd, Name: c.DBName}
 	return a, failed("read the server's address", err)
 }
 
-// addressForTool returns the address at which a migration command logs in.
 func (d *databases) addressForTool(db *database, schemaLogin login) (scenarios.Address, error) {
 	hasProxy := schemaLogin.Addr != db.login.Addr // see allowTriggers
 	if hasProxy {

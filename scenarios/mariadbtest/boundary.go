@@ -109,7 +109,6 @@ func namesDatabase(s sqlscript.Statement, databases []string, dynamic bool) bool
 	return false
 }
 
-// isOneOf reports whether a token is the name of one of the databases, except information_schema.
 func isOneOf(t sqlscript.Token, databases []string) bool {
 	return slices.ContainsFunc(databases, func(name string) bool {
 		return name != "information_schema" && strings.EqualFold(name, t.Name())

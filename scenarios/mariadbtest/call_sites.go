@@ -16,7 +16,6 @@ import (
 // recordedNetwork names a dialer, because the driver takes none in its configuration before version 1.9.
 const recordedNetwork = "effectonce-call-sites"
 
-// openForWorker is [openDB] with the connections of [instance.Watch].
 func openForWorker(alive context.Context, config *mysql.Config) (*sql.DB, error) {
 	mysql.RegisterDialContext(recordedNetwork, dialRecorded)
 	config = config.Clone()
@@ -39,7 +38,6 @@ func dialRecorded(ctx context.Context, addr string) (net.Conn, error) {
 	return dial(ctx, "tcp", addr)
 }
 
-// recordedConnector passes its worker's dial function to [dialRecorded].
 type recordedConnector struct {
 	driver.Connector
 	dial callsite.Dial

@@ -57,7 +57,6 @@ func (d *databases) readTables(ctx context.Context, db *database) (tables []tabl
 	return tables, nil
 }
 
-// kitVariable is set in the kit's own sessions.
 const kitVariable = "@effectonce_session"
 
 // guardTriggers wraps the body of each trigger in a condition, because a session cannot switch triggers off.

@@ -37,7 +37,6 @@ const (
 	minTablesToTrack = 10
 )
 
-// trackChanges returns nil if the tables are few.
 func (d *databases) trackChanges(ctx context.Context, db *database, tables []table) (*changeTracker, error) {
 	databases, err := d.databasesOf(ctx, db)
 	if err != nil || len(tables) < minTablesToTrack {
@@ -127,7 +126,6 @@ func (tr *changeTracker) restore(ctx context.Context, db *database, tables []tab
 	return err
 }
 
-// joinScripts joins the scripts of the tables in only, or of all tables if only is nil.
 func joinScripts(tables []table, scripts map[string]string, only map[string]bool) string {
 	var script strings.Builder
 	for _, t := range tables {
@@ -157,7 +155,6 @@ func (tr *changeTracker) toAge(ctx context.Context, tables []table) []table {
 	})
 }
 
-// mayReadTimes reports whether a statement, a view, a routine or a trigger may read a time of the table.
 func (tr *changeTracker) mayReadTimes(t table, shortcut *ageing.Shortcut) bool {
 	bareName := ageing.ColumnOf(t.name, "").Table
 	if strings.Contains(tr.programs, strings.ToLower(bareName)) {

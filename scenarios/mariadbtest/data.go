@@ -28,7 +28,6 @@ func (d *databases) blockers(ctx context.Context, _ string, session uint32) ([]u
 	return nil, nil
 }
 
-// waitsInInnoDB reports whether SHOW ENGINE INNODB STATUS has a lock wait of the session.
 func waitsInInnoDB(status, session string) bool {
 	for _, transaction := range strings.Split(status, "\n---TRANSACTION ")[1:] {
 		head, thread, _ := strings.Cut(transaction, " thread id ")
@@ -39,7 +38,6 @@ func waitsInInnoDB(status, session string) bool {
 	return false
 }
 
-// waitsInServer reports whether SHOW PROCESSLIST has the session waiting for a lock, such as a metadata lock or one of GET_LOCK.
 func waitsInServer(processes [][]string, session string) bool {
 	const idColumn, stateColumn = 0, 6
 	return slices.ContainsFunc(processes, func(process []string) bool {
@@ -149,7 +147,6 @@ func (d *databases) save(ctx context.Context, name string) (restore func(context
 	}, nil
 }
 
-// restoreScript returns the statements that bring the present rows of a table back.
 func (db *database) restoreScript(ctx context.Context, t table) (string, error) {
 	var names, literals []string
 	for _, c := range t.columns {
@@ -168,7 +165,6 @@ func (db *database) restoreScript(ctx context.Context, t table) (string, error) 
 	return script, nil
 }
 
-// literal returns an expression that gives the column's value as an SQL literal.
 func (c column) literal() string {
 	value := quote(c.name)
 	if c.dataType == "float" {
@@ -183,7 +179,6 @@ func (c column) literal() string {
 	return fmt.Sprintf(`coalesce(concat('_%s x''', hex(CONVERT(%s USING %[1]s)), ''''), 'NULL')`, charset, value)
 }
 
-// transact runs statements as one transaction, in one round trip.
 func (db *database) transact(ctx context.Context, statements string) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {

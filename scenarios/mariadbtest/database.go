@@ -95,7 +95,6 @@ func newConnector(config *mysql.Config) (driver.Connector, error) {
 	return connector, nil
 }
 
-// openForScripts allows several statements in one request, and reads times as text.
 func openForScripts(config *mysql.Config) (*sql.DB, error) {
 	config = config.Clone()
 	config.MultiStatements = true
@@ -168,7 +167,6 @@ func (d *databases) connect(ctx context.Context, db *database) (schemaLogin logi
 	return schemaLogin, err
 }
 
-// release undoes connect.
 func (d *databases) release(ctx context.Context, db *database) error {
 	for _, pool := range []*sql.DB{db.DB, db.reader} {
 		if pool != nil {
@@ -188,7 +186,6 @@ func (d *databases) open(name string) (*database, error) {
 	return nil, fmt.Errorf("mariadbtest: the namespace %s was not prepared", name)
 }
 
-// disconnect closes the kit's idle connections.
 func (d *databases) disconnect() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -230,7 +227,6 @@ func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, 
 	return applied, failed("read the effects", err)
 }
 
-// configOf is a worker's configuration for one database, dialled at addr.
 func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
 	db, err := d.open(name)
 	if err != nil {

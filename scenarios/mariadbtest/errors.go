@@ -21,7 +21,6 @@ const (
 	needsSuper      = 1419 // see allowTriggers
 )
 
-// errorNumber returns 0 unless the error comes from the server.
 func errorNumber(err error) uint16 {
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return e.Number
@@ -29,7 +28,6 @@ func errorNumber(err error) uint16 {
 	return 0
 }
 
-// isDenied reports whether the user lacks a right.
 func isDenied(err error) bool {
 	switch errorNumber(err) {
 	case databaseDenied, loginDenied, tableDenied, columnDenied, routineDenied, privilegeDenied:
@@ -46,10 +44,8 @@ func syntaxError(err error) string {
 	return ""
 }
 
-// endsTooEarly reports whether the server expected more text at the end of a statement.
 func endsTooEarly(err error) bool { return strings.Contains(syntaxError(err), " near '' at line ") }
 
-// failed names what failed. Missing rights become [errors.ErrUnsupported].
 func failed(what string, err error) error {
 	switch {
 	case err == nil:

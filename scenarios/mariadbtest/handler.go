@@ -153,7 +153,6 @@ func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema s
 	}
 }
 
-// connect opens the connections of one worker. They close when alive ends.
 func connect[DB *sql.DB | string | scenarios.Address](alive context.Context, config *mysql.Config) (db DB, err error) {
 	switch to := any(&db).(type) {
 	case **sql.DB:

@@ -19,7 +19,6 @@ import (
 // These named databases belong to one namespace at a time, and are dropped with it. After any other change the server is retired:
 // it serves no later test.
 
-// privateServer watches for the changes that retire a server.
 type privateServer struct {
 	retire       func()
 	setsSettings atomic.Bool // the schema has changed a global setting
@@ -65,7 +64,6 @@ func (d *databases) privateLogin(ctx context.Context, db *database) (login, erro
 	return l, err
 }
 
-// lockNamedDatabases gives the namespace all named databases of the server, unless another one has them.
 func (d *databases) lockNamedDatabases(ctx context.Context, db *database) error {
 	_, err := d.admin.ExecContext(ctx, "CREATE DATABASE "+namesLock)
 	if err == nil {
@@ -77,7 +75,6 @@ func (d *databases) lockNamedDatabases(ctx context.Context, db *database) error 
 	return err
 }
 
-// namedDatabases lists the databases that are neither the server's nor the kit's, and the default one if it has tables.
 func (d *databases) namedDatabases(ctx context.Context) ([]string, error) {
 	rows, err := queryText(ctx, d.admin, fmt.Sprintf(`SELECT schema_name FROM information_schema.schemata
 		WHERE schema_name <> '%s' OR EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '%[1]s')`, defaultDatabase))
@@ -104,7 +101,6 @@ func (d *databases) databasesOf(ctx context.Context, db *database) ([]string, er
 	return append(named, db.name), err
 }
 
-// dropNamedDatabases drops the named databases, if they are those of this namespace.
 func (d *databases) dropNamedDatabases(ctx context.Context, db *database) error {
 	databases, err := d.databasesOf(ctx, db)
 	if err != nil {
@@ -123,7 +119,6 @@ func (d *databases) dropNamedDatabases(ctx context.Context, db *database) error 
 	return err
 }
 
-// noteSchema looks at what the schema did to a private server.
 func (d *databases) noteSchema(ctx context.Context, db *database) error {
 	if db.login.retire == nil {
 		return nil
@@ -221,8 +216,6 @@ func execIgnoringRefusal(ctx context.Context, conn *sql.Conn, statement string) 
 	return err
 }
 
-// isAboutOtherDatabase reports whether a statement uses, creates, alters or drops a database that is neither the login's nor one of
-// the system.
 func (l login) isAboutOtherDatabase(s sqlscript.Statement) bool {
 	name := databaseOf(s)
 	return name != "" && name != l.DBName && !isSystem(name)

@@ -41,12 +41,10 @@ func (p packet) is(kind byte) bool { return len(p) > headerSize && p[headerSize]
 // isEOF also checks the length, because a row that begins with a very long value has the same first byte.
 func (p packet) isEOF() bool { return p.is(eof) && len(p) < headerSize+9 }
 
-// isWholeQuery reports whether the packet begins a command, and holds the complete text of a query.
 func (p packet) isWholeQuery() bool {
 	return p.is(commandQuery) && p[sequenceAt] == 0 && len(p) < maxPayload
 }
 
-// statusAt returns the index of the status in an OK or EOF packet.
 func (p packet) statusAt() int {
 	if p.isEOF() {
 		return headerSize + 3 // after the first byte and the number of warnings
@@ -58,7 +56,6 @@ func (p packet) statusAt() int {
 	return at
 }
 
-// integerSize returns the size of a length-encoded integer that begins with this byte.
 func integerSize(first byte) int {
 	switch first {
 	case 0xfc:
@@ -76,7 +73,6 @@ func queryPacket(text string) packet {
 	return slices.Concat(header, []byte{commandQuery}, []byte(text))
 }
 
-// readPackets returns a channel that closes when the connection or the context ends.
 func readPackets(ctx context.Context, conn net.Conn) <-chan packet {
 	packets := make(chan packet)
 	go func() {
@@ -102,7 +98,6 @@ func readPackets(ctx context.Context, conn net.Conn) <-chan packet {
 	return packets
 }
 
-// connection is a client with its connection to the server.
 type connection struct {
 	client, server         net.Conn
 	fromClient, fromServer <-chan packet
@@ -161,13 +156,11 @@ func (c *connection) forward(query string) error {
 	return err
 }
 
-// reply is the server's whole answer to one statement.
 type reply struct {
 	packets []packet
 	err     error // the server's
 }
 
-// ask sends a statement and reads its reply.
 func (c *connection) ask(statement string) (r reply, err error) {
 	if err := c.forward(statement); err != nil {
 		return r, err

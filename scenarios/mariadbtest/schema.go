@@ -12,7 +12,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// schema creates a team's tables in the database of the login.
 type schema struct {
 	apply      func(context.Context, login) error
 	statements []sqlscript.Statement
@@ -20,7 +19,6 @@ type schema struct {
 	isTool     bool              // the statements are unknown
 }
 
-// forTools is the function that errors recommend if the kit cannot apply files as the team's migration tool does.
 const forTools = "mariadbtest.Migrated"
 
 func schemaOf(files ...sqlscript.File) schema {
@@ -115,7 +113,6 @@ func isAboutAccounts(s sqlscript.Statement) bool {
 	return s.Begins("GRANT|REVOKE", "CREATE|ALTER|DROP|RENAME USER|ROLE", "CREATE OR REPLACE USER|ROLE", "SET PASSWORD|ROLE|DEFAULT")
 }
 
-// withOwnDefiner returns the statement with the session's user as its definer.
 func withOwnDefiner(s sqlscript.Statement) string {
 	user := s.After("DEFINER =")
 	if user == 0 || !s.Begins("CREATE|ALTER DEFINER|ALGORITHM", "CREATE OR REPLACE DEFINER|ALGORITHM") {
@@ -129,7 +126,6 @@ func withOwnDefiner(s sqlscript.Statement) string {
 	return s.Text
 }
 
-// databaseOf returns the database that a statement uses, creates, alters or drops. It is empty for other statements.
 func databaseOf(s sqlscript.Statement) string {
 	at := 1
 	if s.Begins("CREATE|ALTER|DROP DATABASE|SCHEMA", "CREATE OR REPLACE DATABASE|SCHEMA") {
@@ -152,7 +148,6 @@ func usedDatabases(statements []sqlscript.Statement) (names []string) {
 	return names
 }
 
-// explain adds the place in the file and a remedy to the error of a statement.
 func explain(s sqlscript.Statement, err error) error {
 	remedy := "If your migration tool accepts this file, call the tool in " + forTools +
 		". If it is written for MySQL, MariaDB may lack its syntax, function or collation"

@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
-// forStore changes db for the test of a store.
 func forStore[DB any](db *scenarios.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string),
 	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
@@ -55,7 +54,6 @@ func (d *databases) ping(ctx context.Context, _ string) error {
 	return failed("ping", db.PingContext(ctx))
 }
 
-// settled waits until no session of the database runs a statement.
 func (d *databases) settled(ctx context.Context, name string) error {
 	const busy = `SELECT count(*) FROM information_schema.processlist WHERE db = database() AND id <> connection_id() AND command <> 'Sleep'`
 	db, err := d.open(name)

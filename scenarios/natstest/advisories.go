@@ -75,7 +75,6 @@ func (b *broker) dueAdvisories(ctx context.Context, info *jetstream.StreamInfo, 
 	return due, nil
 }
 
-// DeliveryLimit returns the highest MaxDeliver of all consumers.
 func (b *broker) DeliveryLimit(ctx context.Context) (limit int) {
 	streams, err := b.streams(ctx)
 	if err != nil {

@@ -67,7 +67,6 @@ func starter(l *adapters.Loop, settings jetstream.StreamConfig) func(context.Con
 	}
 }
 
-// SkipTo implements [adapters.Skipper].
 func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	stream, err := b.nats.JetStream.Stream(ctx, b.stream)
 	if err == nil && stream.CachedInfo().Config.DenyPurge {
@@ -86,7 +85,6 @@ func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, e
 	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
 }
 
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
 	m := natsgo.NewMsg(string(out.Key))
 	if !b.keyIsSubject {
@@ -168,7 +166,6 @@ func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
 
 func (b *broker) Close() error { return b.nats.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	*nats.Connection
 	broker *broker
@@ -212,15 +209,12 @@ func (c *client) Cut(context.Context) {
 
 func (c *client) Expire(context.Context) error { return c.Connection.Expire() }
 
-// Redeliver implements [adapters.Redeliverer].
 func (c *client) Redeliver(context.Context) (bool, error) {
 	return c.Activity().Unacked > 0, c.Connection.Expire()
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return c.Activity().IsConnected }
 
-// OnGiveBack implements [solo.Refuser].
 func (c *client) OnGiveBack(tell func(offset int64)) {
 	c.EndAtNak(c.broker.stream, c.broker.consumer, func(sequence uint64) { tell(int64(sequence)) })
 }
@@ -237,7 +231,6 @@ func (c *client) SharesPartition() bool {
 	})
 }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.Activity()
 	text := "not connected"

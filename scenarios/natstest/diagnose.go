@@ -12,7 +12,6 @@ import (
 // lookupTimeout limits a query about the stream and its consumers. It is short, because the server is in this process.
 const lookupTimeout = 5 * time.Second
 
-// Trouble implements [adapters.BrokerProxy].
 func (c *client) Trouble() string {
 	connections, isNATS := c.Used()
 	switch {
@@ -41,7 +40,6 @@ func (c *client) Trouble() string {
 		consumers[0].Name, c.broker.consumer)
 }
 
-// Received implements [adapters.BrokerProxy].
 func (c *client) Received() string {
 	if first := c.Connection.Received(); first > 0 {
 		return fmt.Sprintf("message %d", first)

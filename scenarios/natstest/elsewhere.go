@@ -126,7 +126,6 @@ func reads(c *jetstream.ConsumerInfo, subject string) bool {
 	return slices.ContainsFunc(filtersOf(c), func(filter string) bool { return server.SubjectsCollide(filter, subject) })
 }
 
-// isDone reports whether no consumer will get the message any more.
 func isDone(consumers []*jetstream.ConsumerInfo, sequence uint64) bool {
 	for _, c := range consumers {
 		if sequence > c.AckFloor.Stream && (sequence > c.Delivered.Stream || c.NumAckPending > 0) {

@@ -28,7 +28,6 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	return h
 }
 
-// Published implements [adapters.Recorder].
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	streams := b.nats.JetStream.ListStreams(ctx)
 	for info := range streams.Info() {
@@ -63,7 +62,6 @@ func (b *broker) Published(ctx context.Context) (published []adapters.Publicatio
 	return published, streams.Err()
 }
 
-// PublishTrouble implements [adapters.Interceptor].
 func (c *client) PublishTrouble() string {
 	if _, isNATS := c.Used(); !isNATS {
 		return c.Trouble()

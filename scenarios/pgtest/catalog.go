@@ -53,7 +53,6 @@ WHERE relkind = 'r' AND relnatts > 0 AND nspname !~ '^(pg_|information_schema$)'
 	AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = r.oid AND deptype = 'e')
 ORDER BY 1`
 
-// readTables lists the tables of a database, except those of extensions.
 func readTables(ctx context.Context, pool *pgxpool.Pool) ([]table, error) {
 	rows, _ := pool.Query(ctx, listTables) // CollectRows returns the error
 	tables, err := pgx.CollectRows(rows, pgx.RowToStructByPos[table])

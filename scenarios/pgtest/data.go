@@ -24,7 +24,6 @@ func sqlState(err error) string {
 	return ""
 }
 
-// failed names what failed. Missing rights become [errors.ErrUnsupported].
 func failed(what string, err error) error {
 	switch {
 	case err == nil:

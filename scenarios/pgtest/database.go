@@ -182,7 +182,6 @@ func newPool(ctx context.Context, config *pgx.ConnConfig) (*pgxpool.Pool, error)
 	return pool, nil
 }
 
-// connectHome connects to the database of the connection string.
 func (d *databases) connectHome(ctx context.Context) (*pgx.Conn, error) {
 	config, err := d.configOf("", "")
 	if err != nil {
@@ -192,7 +191,6 @@ func (d *databases) connectHome(ctx context.Context) (*pgx.Conn, error) {
 	return conn, failed("connect", err)
 }
 
-// configOf is the server's configuration for one database, dialled at addr if that is not empty.
 func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 	pool, err := pgxpool.ParseConfig(d.dsn) // pgx alone would send pool_max_conns to the server
 	if err != nil {

@@ -42,7 +42,6 @@ func WithPgx(db scenarios.Database[*sql.DB]) scenarios.Database[*sql.DB] {
 	})
 }
 
-// opener opens the *sql.DB of one worker.
 type opener func(alive context.Context, config *pgx.ConnConfig) (*sql.DB, error)
 
 // driverChoice travels in the context of one Connect, because the copies of a Database share that function and may differ in their driver.
@@ -66,7 +65,6 @@ func withOpener(db scenarios.Database[*sql.DB], open opener) scenarios.Database[
 	return db
 }
 
-// openSQL uses the driver that the test has named, or pgx.
 func openSQL(alive context.Context, config *pgx.ConnConfig, notice libpqNotice) (*sql.DB, error) {
 	if choice, isNamed := alive.Value(driverKey{}).(*driverChoice); isNamed {
 		choice.isUsed = true

@@ -23,7 +23,6 @@ type guard struct {
 	partlyRolledBack atomic.Bool           // a transaction was rolled back after releaseRoles had committed its first part
 }
 
-// apply runs the migrations.
 func (g *guard) apply(ctx context.Context, migrations schema) error {
 	err := migrations(ctx, g)
 	if refusal := g.refusal.Load(); refusal != nil {
@@ -60,7 +59,6 @@ type transaction struct {
 	writes          *writeCounts // as of the last statement; nil if unknown
 }
 
-// sender sends a statement, with this text.
 type sender func(text string) error
 
 // SQLSTATE codes.
@@ -116,7 +114,6 @@ func (s *session) run(ctx context.Context, st sqlscript.Statement, send sender) 
 	return s.runWrite(ctx, st, send)
 }
 
-// runWrite sends a statement that may write, and inspects the shared catalogs if it has written to one.
 func (s *session) runWrite(ctx context.Context, st sqlscript.Statement, send sender) error {
 	s.lastWrite = st
 	err := s.withoutCommits(ctx, st, func(text string) error {
@@ -147,7 +144,6 @@ func (s *session) runWrite(ctx context.Context, st sqlscript.Statement, send sen
 	return s.releaseRoles(ctx)
 }
 
-// watchWrites sends a statement, and notes whether it writes to a shared catalog.
 func (s *session) watchWrites(ctx context.Context, st sqlscript.Statement, send func() error) (err error) {
 	before := s.tx.writes
 	s.tx.writes = nil
@@ -203,7 +199,6 @@ func worksOnTables(st sqlscript.Statement) bool {
 	return st.Has("CONCURRENTLY") || st.Begins("VACUUM|REINDEX|CLUSTER|DISCARD")
 }
 
-// end sends a statement that ends the transaction.
 func (s *session) end(ctx context.Context, st sqlscript.Statement, send sender) error {
 	var err error
 	if s.conn.TxStatus() == txOpen && !isRollback(st) {
@@ -244,7 +239,6 @@ func (s *session) commit(ctx context.Context) error {
 	return s.end(ctx, sqlscript.Statement{}, func(string) error { return s.exec(ctx, "COMMIT") }) // rolls back after an error
 }
 
-// finish ends the transaction if the guard began it.
 func (s *session) finish(ctx context.Context) error {
 	if !s.tx.implicit {
 		return nil

@@ -192,7 +192,6 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t test
 	}
 }
 
-// connect opens the connections of one worker. They close when alive ends.
 func connect[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](alive context.Context, config *pgx.ConnConfig, notice libpqNotice) (db DB, err error) {
 	config.DialFunc = instance.Watch(alive, config.DialFunc)
 	config.Tracer = beforeRequest{alive}

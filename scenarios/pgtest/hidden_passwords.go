@@ -13,7 +13,6 @@ import (
 // Only a superuser sees passwords. For other users, the row lock tells which roles a transaction has updated. The witness updates
 // each role in a transaction that it rolls back. If it has to wait for the migration, the migration has updated that role.
 
-// refuseHiddenChanges refuses a transaction that has updated one of these roles.
 func (s *session) refuseHiddenChanges(ctx context.Context, roles []string) error {
 	for _, role := range roles {
 		updated, err := s.hasUpdated(ctx, role)
@@ -31,7 +30,6 @@ func (s *session) refuseHiddenChanges(ctx context.Context, roles []string) error
 const blocksWitness = `WITH RECURSIVE b(pid) AS (SELECT unnest(pg_blocking_pids(%d)) UNION SELECT unnest(pg_blocking_pids(pid)) FROM b)
 	SELECT bool_or(pid = pg_backend_pid()) FROM b`
 
-// hasUpdated reports whether the session's transaction has updated a role.
 func (s *session) hasUpdated(ctx context.Context, role string) (bool, error) {
 	const lockPollInterval = time.Millisecond
 	witness, err := s.openWitness(ctx)

@@ -44,7 +44,6 @@ func linksLibpq() bool {
 	return reflect.TypeOf(db.Driver()).String() == "*pq.Driver"
 }
 
-// setDialer calls the connector's method Dialer(pq.Dialer), and reports whether it has one.
 func setDialer(connector driver.Connector, dial pqDialer) bool {
 	method := reflect.ValueOf(connector).MethodByName("Dialer")
 	if !method.IsValid() || method.Type().NumIn() != 1 {

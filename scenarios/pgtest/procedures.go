@@ -45,7 +45,6 @@ func (s *session) withoutCommits(ctx context.Context, st sqlscript.Statement, se
 	return s.exec(ctx, procedures)
 }
 
-// rewriteProcedures returns the statements that replace each procedure that rewrite changes.
 func (s *session) rewriteProcedures(ctx context.Context, rewrite func(string) string) (string, error) {
 	rows, err := queryText(ctx, s.conn, `SELECT pg_get_functiondef(oid) FROM pg_proc
 		WHERE prokind = 'p' AND prosrc ILIKE '%commit%' AND pg_has_role(proowner, 'USAGE')`)

@@ -35,7 +35,6 @@ func (db *database) writeDespitePublications(write func() error) error {
 	return write()
 }
 
-// unpublished wraps the writes of one transaction in the statements that suspend and resume publications, if that is necessary.
 func (db *database) unpublished(writes *pgx.Batch) *pgx.Batch {
 	if !db.suspendsPublications.Load() {
 		return writes

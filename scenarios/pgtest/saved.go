@@ -64,14 +64,12 @@ func (db *database) restore(ctx context.Context, saved []savedTable, log *undoLo
 	return db.SendBatch(ctx, db.unpublished(&batch)).Close()
 }
 
-// sendInSnapshot sends a batch whose statements all see the same data.
 func (db *database) sendInSnapshot(ctx context.Context, batch *pgx.Batch) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error {
 		return tx.SendBatch(ctx, batch).Close()
 	})
 }
 
-// saveStatement returns the query for the rows, the count and the times of a [savedTable].
 func (t table) saveStatement() string {
 	times := []string{"NULL"}
 	for _, c := range t.Columns {
@@ -105,7 +103,6 @@ func refill(batch *pgx.Batch, tables []savedTable, truncates bool) {
 	}
 }
 
-// insertStatement inserts rows from the text of an array.
 func (t table) insertStatement(array string) string {
 	var names []string
 	for _, c := range t.Columns {

@@ -14,7 +14,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// schema creates a team's tables in the guard's database.
 type schema func(context.Context, *guard) error
 
 // schemaOf runs each file in a transaction, as migration tools do, unless the file says otherwise.
@@ -35,7 +34,6 @@ func schemaOf(files ...sqlscript.File) schema {
 	}
 }
 
-// forTools is the function that errors recommend if the kit cannot apply files as the team's migration tool does.
 const forTools = "pgtest.Migrated"
 
 func (s *session) applyFile(ctx context.Context, f sqlscript.File) error {
@@ -80,7 +78,6 @@ func lineOf(err error, statement string) int {
 	return strings.Count(string(text[:min(int(e.Position), len(text))]), "\n")
 }
 
-// apply runs one statement of a file.
 func (s *session) apply(ctx context.Context, st sqlscript.Statement) (err error) {
 	st.Text, err = confine(st, s.config.Database)
 	if st.Text == "" {
@@ -161,7 +158,6 @@ func confine(s sqlscript.Statement, database string) (string, error) {
 	return s.Text, nil
 }
 
-// namesDatabaseAt reports whether the token at i, which follows the word DATABASE, is the name of a database.
 func namesDatabaseAt(s sqlscript.Statement, i int, altersRole bool) bool {
 	takesDatabase := altersRole || s.Begins("ALTER DATABASE", "COMMENT ON DATABASE", "GRANT|REVOKE")
 	return takesDatabase && !s.At(i).Is("TO|FROM|,|.") // these follow a table or a schema that is called "database"
@@ -191,7 +187,6 @@ func (s *session) runWithRoles(ctx context.Context, st sqlscript.Statement, send
 	}
 }
 
-// createMissingRole undoes the statement that has failed for lack of the role, and creates the role.
 func (s *session) createMissingRole(ctx context.Context, role string) error {
 	create, err := sqlscript.SplitQuery(sqlscript.Postgres, "CREATE ROLE "+pgx.Identifier{role}.Sanitize(), false)
 	if err != nil {

@@ -124,7 +124,6 @@ func (s *session) changes(ctx context.Context, readable []string) ([]change, err
 	return difference(outside, inside), err
 }
 
-// difference returns the rows of [catalog.query] that only one side has.
 func difference(outside, inside [][]string) (changes []change) {
 	rows := slices.Concat(outside, inside)
 	occurrences := map[string]int{} // by digest

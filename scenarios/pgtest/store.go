@@ -15,7 +15,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// takenServer is a server of the pool.
 type takenServer interface {
 	AllFaults(ended func()) (adapters.Server, []string)
 	Prepare(create func(context.Context, string) error) func(context.Context, string) error
@@ -101,7 +100,6 @@ func (d *databases) ping(ctx context.Context, _ string) error {
 	return failed("ping", conn.Ping(ctx))
 }
 
-// settled waits until no session of the database runs a statement or has a transaction open.
 func (d *databases) settled(ctx context.Context, name string) error {
 	const busy = `SELECT count(*) FROM pg_stat_activity
 		WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend' AND state IS DISTINCT FROM 'idle'`

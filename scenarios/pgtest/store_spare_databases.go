@@ -19,7 +19,6 @@ type spares struct {
 	free  []*spare
 }
 
-// spare is a database with what it takes to reset it.
 type spare struct {
 	name      string
 	restore   func(context.Context) error // nil: the database serves once
@@ -40,7 +39,6 @@ const (
 	endBusySessions = endSessions + ` AND state <> 'idle'`
 )
 
-// nameOf returns the database of a namespace.
 func (s *spares) nameOf(namespace string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,7 +99,6 @@ func (d *databases) reusable(ctx context.Context, name string) func(context.Cont
 
 func (db *spare) hasReplicationSlot() bool { return strings.HasSuffix(db.relations, "true") }
 
-// giveBack resets the database of a namespace for a later one. If that fails, it drops the database.
 func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	name := s.nameOf(namespace)
 	s.mu.Lock()
@@ -120,7 +117,6 @@ func (s *spares) giveBack(ctx context.Context, namespace string) error {
 	return nil
 }
 
-// reset ends sessions with endQuery, and brings the sequences and the rows back.
 func (d *databases) reset(ctx context.Context, db *spare, endQuery string) error {
 	pool, err := d.open(ctx, db.name)
 	if err != nil {

@@ -62,7 +62,6 @@ func (g *guard) serve(client net.Conn) {
 	t.relay(ctx)
 }
 
-// startUp forwards the first message that does not ask for encryption.
 func (t *toolConn) startUp(server net.Conn) error {
 	const encryptionRequestSize = 8
 	for {
@@ -84,7 +83,6 @@ func (t *toolConn) startUp(server net.Conn) error {
 	}
 }
 
-// logIn relays the login, and then hands the connection to the session.
 func (t *toolConn) logIn(server net.Conn) error {
 	if err := t.startUp(server); err != nil {
 		return err
@@ -117,7 +115,6 @@ func (t *toolConn) logIn(server net.Conn) error {
 	}
 }
 
-// answerAuthentication forwards the client's answer, if the server's request needs one.
 func (t *toolConn) answerAuthentication(server net.Conn, request message) error {
 	code := binary.BigEndian.Uint32(request.body())
 	if code == pgproto3.AuthTypeOk || code == pgproto3.AuthTypeSASLFinal {

@@ -28,13 +28,11 @@ type toolConn struct {
 	replies             []byte         // for the client
 }
 
-// prepared is a prepared statement, with the message that prepared it.
 type prepared struct {
 	sqlscript.Statement
 	parse pgproto3.Parse
 }
 
-// relay returns when one of the connections ends.
 func (t *toolConn) relay(ctx context.Context) {
 	for !t.conn.IsClosed() {
 		m, err := readMessage(t.in)
@@ -56,7 +54,6 @@ func (t *toolConn) relay(ctx context.Context) {
 	}
 }
 
-// reply queues a message for the client.
 func (t *toolConn) reply(m pgproto3.Message) { t.replies = append(t.replies, encode(m)...) }
 
 func (t *toolConn) flush() error {
@@ -191,7 +188,6 @@ func (p prepared) parseAgain(text string) message {
 	return encode(&p.parse)
 }
 
-// execute sends the waiting Bind and Describe, if any, and then the Execute.
 func (t *toolConn) execute(ctx context.Context, p prepared, execute message) error {
 	bind, describe := t.bind, t.describe
 	t.bind, t.describe = nil, nil

@@ -38,7 +38,6 @@ ALTER TABLE ONLY %[1]s ENABLE ALWAYS TRIGGER effectonce_undo;`
 	readFingerprint = `SELECT count(*), coalesce(sum(pg_relation_filenode(tgrelid)::bigint), 0)::bigint FROM pg_trigger WHERE tgname = 'effectonce_undo' AND tgenabled = 'A'`
 	// isSavedAndGone matches the entries of removed versions that the log has not seen come, which are saved rows.
 	isSavedAndGone = `gone IS NOT NULL AND (place::text, born::text) NOT IN (SELECT place::text, born::text FROM effectonce.undo WHERE gone IS NULL AND source = %d)`
-	// readWritten returns the fields of [writtenTable].
 	readWritten = `SELECT source, bool_or(NOT came), count(*) FROM
 		(SELECT source, bool_or(gone IS NULL) AS came FROM effectonce.undo GROUP BY source, place::text, born::text) versions GROUP BY source ORDER BY source`
 	// isNew matches the rows of a table that were written since the last restore.
@@ -70,10 +69,8 @@ type undoLog struct {
 	restores    int
 }
 
-// fingerprint is the result of readFingerprint.
 type fingerprint struct{ Triggers, Files int64 }
 
-// writtenTable is a table with entries in the log.
 type writtenTable struct {
 	Table    int
 	LostRows bool // a saved row was updated or deleted
@@ -220,7 +217,6 @@ func (l *undoLog) undo(ctx context.Context, mayShuffle bool) error {
 	})
 }
 
-// undoRows queues the statements that delete the new rows of a table, and insert the saved rows that it has lost.
 func (l *undoLog) undoRows(batch *pgx.Batch, w writtenTable) {
 	t := l.tables[w.Table]
 	batch.Queue("DELETE FROM ONLY " + t.Name + " WHERE " + fmt.Sprintf(isNew, w.Table))

@@ -62,7 +62,6 @@ func (c Command) runToEnd(ctx context.Context) error {
 	return fmt.Errorf("the command %q has failed: %w. %s", name, err, excerpt(output.String()))
 }
 
-// prepare gives the command the environment that the process of a worker would get.
 func (c Command) prepare(ctx context.Context) (*exec.Cmd, error) {
 	if len(c.Args) == 0 {
 		return nil, errors.New("its Args are empty")

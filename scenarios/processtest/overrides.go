@@ -8,7 +8,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/address"
 )
 
-// withoutOverrides removes the parameters of [address.IsOverride] from the kit's Postgres URLs in arguments or variables.
 func withoutOverrides(texts []string) (cleaned []string) {
 	kitURL := regexp.MustCompile(`postgres[\w+]*://[^/]*@127\.0\.0\.1:\d+/[^?\s]*\?[^\s'"]*`)
 	clean := func(url string) string {

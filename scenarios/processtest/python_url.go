@@ -39,7 +39,6 @@ func (c Command) environment() []string {
 	return append(env, disabled)
 }
 
-// runsPython looks at the command line, and into the program if that is a script.
 func (c Command) runsPython() bool {
 	if len(c.Args) == 0 {
 		return false

@@ -20,7 +20,6 @@ type Endpoint struct {
 	Transport http.RoundTripper
 }
 
-// link connects one worker with the provider.
 type link struct {
 	provider *service
 	sink     observe.Sink

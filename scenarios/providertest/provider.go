@@ -65,7 +65,6 @@ func New(p Provider) scenarios.Database[Endpoint] {
 	}}
 }
 
-// read turns a request into what the kit schedules.
 func (p *service) read(r *http.Request) (*observe.Request, error) {
 	secrets.KnowRequest(r)
 	var body []byte
@@ -101,10 +100,8 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 	return request, nil
 }
 
-// maxUnzipped bounds how much of a compressed body the kit searches for ids.
 const maxUnzipped = 1 << 20
 
-// unzipped returns a body as it is, unless that is gzip.
 func unzipped(body []byte) []byte {
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {

@@ -38,7 +38,6 @@ func (s *settings) start(open func() (*rabbit.Space, error), partitions int) (ad
 	return b, nil
 }
 
-// runDeclare runs the function of the option [Declare], on a connection of its own.
 func (b *broker) runDeclare() error {
 	if b.declare == nil {
 		return nil
@@ -69,7 +68,6 @@ func (b *broker) Publish(ctx context.Context, _ int, key, body []byte) (int64, e
 	return b.Send(ctx, adapters.Outgoing{Key: key, Body: body})
 }
 
-// Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error) {
 	m := amqp.Publishing{MessageId: out.ID, Body: out.Body, Headers: amqp.Table{}}
 	if json.Valid(out.Body) {
@@ -92,7 +90,6 @@ func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error)
 	return number, b.checkRoute(ctx, exchange, key) // only after the first message
 }
 
-// checkRoute returns an error if no message of the kit has reached the loop's queue.
 func (b *broker) checkRoute(ctx context.Context, exchange, key string) error {
 	messages, err := b.space.Messages(ctx)
 	if err != nil {
@@ -105,7 +102,6 @@ func (b *broker) checkRoute(ctx context.Context, exchange, key string) error {
 	return nil
 }
 
-// isOwn reports whether the kit has published a message for the loop.
 func (b *broker) isOwn(m rabbit.Message) bool { return m.Number > 0 && m.Queue == b.queue }
 
 func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
@@ -163,7 +159,6 @@ func (b *broker) copyOf(m rabbit.Message) adapters.Elsewhere {
 	return e
 }
 
-// DeliveryLimit returns the highest delivery limit of all queues.
 func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLimit() }
 
 // Rewind implements [adapters.Broker]. It is not supported, because an acknowledged message is gone.
@@ -176,7 +171,6 @@ func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
 
 func (b *broker) Close() error { return b.space.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	*rabbit.Connection
 	queue string
@@ -227,7 +221,6 @@ func (c *client) Trouble() string {
 	return "it consumes no queue; declare env.Queue and consume it"
 }
 
-// connectionProblem says why a process can neither consume nor publish.
 func connectionProblem(a rabbit.Activity) string {
 	switch {
 	case !a.Dialled:
@@ -250,7 +243,6 @@ func (c *client) Received() string {
 	return ""
 }
 
-// IsConsuming implements [adapters.Watcher].
 func (c *client) IsConsuming() bool { return slices.Contains(c.Activity().Reads, c.queue) }
 
 // OnGiveBack makes a nack with requeue end its message, so that it does not come again. tell gets each such message of the loop's queue.
@@ -265,7 +257,6 @@ func (c *client) OnGiveBack(tell func(offset int64)) {
 // SharesPartition reports whether two consumers can have messages of the queue at once.
 func (c *client) SharesPartition() bool { return !c.space.IsSerial(c.queue) }
 
-// Seen implements [adapters.Watcher].
 func (c *client) Seen() string {
 	a := c.Activity()
 	return fmt.Sprintf("connections: %d, channels: %d, consumers: %d, unacked: %d", a.Connections, a.Channels, len(a.Reads), a.Unacked)

@@ -38,7 +38,6 @@ func words() deliverylog.BrokerWords {
 
 type injection = func(context.Context, adapters.BrokerProxy, int) (hit func() bool, err error)
 
-// atOnce makes an injection that strikes immediately. inject reports whether it has hit anything.
 func atOnce(inject func(*client) bool) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		hit := inject(instance.(*client))
@@ -46,7 +45,6 @@ func atOnce(inject func(*client) bool) injection {
 	}
 }
 
-// atNextPublish makes an injection that strikes the next publish of the instance. For its arguments see [adapters.PublishHook].
 func atNextPublish(refuse bool, loseAck func()) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		var hit atomic.Bool

@@ -30,7 +30,6 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 const transientQuestion = "the relay publishes transient messages to the queue %q, so a restart of RabbitMQ loses events " +
 	"that the outbox has marked as sent. Set DeliveryMode to amqp.Persistent"
 
-// Published implements [adapters.Recorder].
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
@@ -45,7 +44,6 @@ func (b *broker) Published(ctx context.Context) (published []adapters.Publicatio
 	return published, err
 }
 
-// PublishTrouble implements [adapters.Interceptor].
 func (c *client) PublishTrouble() string {
 	a := c.Activity()
 	if problem := connectionProblem(a); problem != "" {

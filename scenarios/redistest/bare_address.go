@@ -64,7 +64,6 @@ func relay(alive context.Context, client net.Conn, o *redis.Options, collisions 
 	forwardCommands(alive, client, upstream, o, collisions)
 }
 
-// forwardCommands returns when one of the connections ends.
 func forwardCommands(alive context.Context, client, upstream net.Conn, o *redis.Options, collisions *keyCollisions) {
 	const readBufferSize = 64 << 10
 	commands := bufio.NewReaderSize(client, readBufferSize)

@@ -27,7 +27,6 @@ type changeTracker struct {
 // minKeysToTrack is the number of saved keys from which tracking is worth its connection.
 const minKeysToTrack = 100
 
-// trackChanges returns nil if the saved keys are few, or if the server does not report changes.
 func (k keys) trackChanges(ctx context.Context, saved []string) *changeTracker {
 	if k.isGuarded || len(saved) < savedWidth*minKeysToTrack {
 		return nil
@@ -105,7 +104,6 @@ func (t *changeTracker) catchUp(ctx context.Context) error {
 	}
 }
 
-// forget marks restored keys as unchanged.
 func (t *changeTracker) forget(ctx context.Context, restored []string) {
 	t.list(ctx) // the restore has caused invalidations, too
 	t.mu.Lock()

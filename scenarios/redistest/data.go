@@ -45,7 +45,6 @@ func (k keys) restore(ctx context.Context, saved []string) error {
 	return failed("restore the data", k.onKeys(ctx, restoreScript, saved).Err())
 }
 
-// failed names what failed. Missing rights become [errors.ErrUnsupported].
 func failed(what string, err error) error {
 	if err == nil {
 		return nil

@@ -20,7 +20,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
-// envDatabase chooses the logical database on an existing server.
 const envDatabase = "EFFECTONCE_REDIS_DATABASE"
 
 // noRetries switches the retries of go-redis off. 0 would mean its default.
@@ -193,7 +192,6 @@ func (d *databases) drop(ctx context.Context, name string) error {
 // noBackoff lets go-redis retry at once. A fault lasts for a number of requests and not for a time, so a pause only slows the test.
 const noBackoff = -1
 
-// optionsOf returns a worker's options for one namespace, dialled at addr.
 func (d *databases) optionsOf(name, addr string) *redis.Options {
 	o, _ := redis.ParseURL(d.url) // newDatabases has read it
 	if db, _ := d.find(name); db != nil {

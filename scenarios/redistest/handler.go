@@ -122,7 +122,6 @@ func Addr(t testing.TB) scenarios.Database[string] {
 	return newDatabase(t, listenBare)
 }
 
-// connector opens what one worker gets.
 type connector[DB any] func(alive context.Context, o *redis.Options, collisions *keyCollisions) (DB, error)
 
 func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database[DB] {

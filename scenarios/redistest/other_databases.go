@@ -32,7 +32,6 @@ type tenant struct {
 	others       map[int]*otherDatabase
 }
 
-// otherDatabase is a logical database that the code has chosen by itself.
 type otherDatabase struct {
 	keys
 	saved      []string

@@ -14,7 +14,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// forStore changes db for the test of a store.
 func forStore[DB any](db *scenarios.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string), retries int,
 	connect connector[DB]) (adapters.StoreServer, error) {
 	faults, gaps := allFaults(func() {}) // go-redis notices a closed connection

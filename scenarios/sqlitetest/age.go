@@ -46,7 +46,6 @@ func (all *files) age(ctx context.Context, namespace string, by time.Duration) e
 	return err
 }
 
-// agedValue returns an SQL expression.
 func (f *file) agedValue(ctx context.Context, table, column string, by time.Duration) (string, error) {
 	if slices.Contains(ageing.RulesOf(ctx).FromMessage, ageing.ColumnOf(table, column)) {
 		return column, nil

@@ -24,7 +24,6 @@ import (
 
 const effectsTable = "effectonce_effects"
 
-// files has one file for each namespace of a test.
 type files struct {
 	*adapters.Spaces[*file]
 	driver *sqlite.Driver
@@ -44,7 +43,6 @@ type file struct {
 	layout layout
 }
 
-// newFiles ends the test at once if it cannot work.
 func newFiles(t testing.TB, driverName, dsn, schema string) *files {
 	t.Helper()
 	all := &files{Spaces: adapters.PerNamespace(func() *file { return new(file) })}
@@ -157,7 +155,6 @@ const (
 	kitSettings = "PRAGMA busy_timeout = 0; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON; PRAGMA foreign_keys = OFF;"
 )
 
-// tell gives a pass its lines about the file.
 func (all *files) tell(run *interference.Witness, f *file) {
 	for _, setting := range all.leftOut {
 		run.Untested(setting + ", which the kit has left out, because each of its connections needs locks of its own")
