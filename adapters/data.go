@@ -50,7 +50,7 @@ type Data struct {
 	_      struct{}
 }
 
-// StoreServer is what a scenarios.Database needs for [Database.Store]. The packages pgtest, mariadbtest and redistest fill it in.
+// StoreServer is what a scenarios.Database needs for its method Store.
 type StoreServer struct {
 	// Control, Settled and File are the fields of [Harness]. They are optional.
 	Control func(ctx context.Context, addr string) error

@@ -15,8 +15,6 @@ import (
 //	func(ctx context.Context, m scenarios.Message) error {
 //		return inbox.Once(ctx, m.ID, func(tx *sql.Tx) error { return m.ApplyTx(ctx, tx) })
 //	}
-//
-// The kit checks the outcome: each message is acknowledged in the end, and has had its effect exactly once.
 type Handler func(ctx context.Context, m Message) error
 
 // Message is one delivery of a message to a [Handler].

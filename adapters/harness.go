@@ -24,13 +24,11 @@ import (
 type Harness struct {
 	// Name is the name in reports. If empty, it is the test's name.
 	Name string
-	// Contract states facts about the store, such as its clock and its precision. The zero value is the strictest
-	// contract. If your store does less, say so here, or the kit reports violations.
+	// Contract states facts about the store, such as its clock and its precision.
 	Contract model.Contract
 
-	// Set exactly one of Open (a store), OpenInbox (an inbox), OpenConsumer (a whole consumer), OpenHandler (a team's own
-	// message handler; the packages pgtest, redistest and mariadbtest below scenarios fill in a harness for it) and Loop (a
-	// team's own consume loop or relay; the packages kafkatest, natstest and rabbittest fill it in).
+	// Set exactly one of Open (a store), OpenInbox (an inbox), OpenConsumer (a whole consumer), OpenHandler (a message handler) and
+	// Loop (a consume loop or a relay).
 	//
 	// The kit calls it once for each worker in a namespace, and again after that worker crashed. Give every handle its
 	// own connections to env.Addr: a store that sends nothing there is refused. If the handle has a Close method, the kit
@@ -42,9 +40,8 @@ type Harness struct {
 	OpenHandler  func(ctx context.Context, env Env) (Handler, error)
 	Loop         *Loop
 
-	// Prepare creates a namespace, for example its schema and tables. It runs once, before the first Open. Drop deletes
-	// the namespace. It runs once, after the handles were closed. Only handles of crashed workers may still be open
-	// then. Leave them nil if there is nothing to create or delete.
+	// Prepare creates a namespace, for example its schema and tables. It runs once, before the first Open. Drop deletes the
+	// namespace. It runs once, after the handles were closed. Only handles of crashed workers may still be open then.
 	Prepare, Drop func(ctx context.Context, namespace string) error
 
 	// Upstream is the host:port of the store's server. The kit puts a proxy in front of it for each worker, which can

@@ -14,8 +14,7 @@ import (
 type Loop struct {
 	// Broker starts a broker with one topic and one group of consumers. Plans run side by side, and each has its own broker.
 	Broker func(ctx context.Context, partitions int) (Broker, error)
-	// Run is one instance of the team's program. It runs until ctx ends. If it returns earlier, the kit starts it again, as a
-	// supervisor does.
+	// Run is one instance of the team's program. It runs until ctx ends. If it returns earlier, the kit starts it again.
 	Run func(ctx context.Context, env LoopEnv) error
 	// OpenWriter is set if Run is an outbox relay, see scenarios.Database.Relay. It opens one process that writes events.
 	OpenWriter func(env LoopEnv) (Writer, error)

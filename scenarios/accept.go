@@ -52,46 +52,15 @@ const (
 //
 // Name the keys of the queue and of its bookkeeping: "rq:*" for RQ, "celery" and "unacked*" for Celery, "queue:*" and "queues"
 // for Sidekiq. RQ also needs [LateWorker], because it requeues a failed job even if another worker has finished it.
-//
-// With this risk, the kit misses code of your own that drops a job while its worker has no network.
 func QueueLosesJob(keys ...string) Risk { return model.QueueLosesJob(keys...) }
 
 // Accept states a known limit of a store, a handler or a loop, and why the team can live with it. A failure prints this line if
-// the risk explains it. The plans for the risk still run, and the pass says what they showed. Everything else is judged as always.
+// the risk explains it. [model.LateWorker], its neighbours and [model.Harm.After] say exactly what each risk allows.
 //
-// If a store accepts Doubled.After(StoreError), only a call that has met a fault may fail open. After such a Begin, the kit calls
-// neither Complete nor Release. The store still fails if it takes an error for a duplicate.
+// The plans for the risk still run, and the pass says what they showed. A message that needed the risk counts neither as
+// "exactly once" nor towards a complete pass. A pass also names each cell that no plan has needed.
 //
-// No risk allows the removal of a DONE that ByClaim.Complete has committed together with its effect. A message that needed an
-// accepted risk counts neither as "exactly once" nor towards a complete pass.
-//
-// Under LateWorker or SilentLateComplete, a late Complete may return nil and write nothing. That looks like a DONE that a race has
-// overwritten, so the kit misses such a race in these cases:
-//   - Complete reads the record in a separate request.
-//   - A fault came before the race.
-//   - The store is in memory, and its Complete does nothing if the record is missing. On a server, the replies show whether the
-//     record was there.
-//   - The store has Forever, and its Complete needs a claim. The kit has to see what Complete does if the record is missing,
-//     and such a store always has one. There are two exceptions: a store in memory whose Release deletes the record, and a
-//     Complete that is an SQL UPDATE.
-//
-// Under either LateWorker or ReleaseAfterComplete, a release by key may remove DONE. If your release leaves DONE alone without
-// a race, the kit still finds a DONE that a race loses. It misses that loss if the release reads the record in a separate
-// request, or overlaps a Complete.
-//
-// In the test of a handler, LateWorker also covers a release that the driver sends again after a lost reply. CrashRepeatsEffect
-// covers an ended context only if that cuts off the effect's own call. For a save that it stops, accept Doubled.After(Shutdown),
-// which a test with watches can do, too.
-//
-// A risk such as Lost.After(FailedWork, Race) applies only if one delivery has met all of its causes; see [model.Harm.After]:
-//   - For a repeat, that delivery has made one of the two effects. A repeat within one delivery always fails the test.
-//   - For a lost or stuck message, that delivery has written to the store, or may have. So code that takes an error for a
-//     duplicate still fails. With watches or jobs, it passes if it has written anything else before, such as a counter.
-//   - In a test with watches, a cause that one message has met also allows the loss of another message in the same plan.
-//   - A timeout counts as the fault that it resembles, so it needs no line of its own.
-//   - Once the fault is over, the repeats have to end. A worker gets five seconds to replace its dead connections.
-//
-// A pass names each such risk that no plan has needed.
+// Once a fault is over, the repeats have to end. A worker gets five seconds to replace its dead connections.
 func Accept(risk Risk, reason string) Option {
 	return func(c *config.Config) { c.Accepted = append(c.Accepted, model.Acceptance{Risk: risk, Reason: reason}) }
 }

@@ -39,8 +39,8 @@ type Database[DB any] struct {
 	retries int
 }
 
-// Handler returns a harness for a message handler on this database. open makes the handler of one worker. It is called
-// several times, because each worker has connections of its own.
+// Handler returns a harness for a message handler on this database. open makes the handler of one worker, which has connections of
+// its own.
 func (d Database[DB]) Handler(open func(DB) Handler) Harness {
 	return d.Service(func(_ context.Context, db DB) Handler { return open(db) })
 }

@@ -16,9 +16,6 @@ import (
 //
 // The result may be any rows. Whatever went wrong, it must equal the result after clean single deliveries of the same messages, in
 // some order. The kit restores the data before each plan.
-//
-// A watch ignores serials and generated ids. It misses a time that is wrong by up to 30 minutes. For a date, or a time without
-// seconds, that limit is 26 hours.
 func (d Database[DB]) Watch(name, query string) Database[DB] {
 	return d.withHook(adapters.Hook{Role: adapters.Watches, Name: name, Query: d.respelled(query), Open: d.queryHook(query)})
 }

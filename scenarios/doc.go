@@ -8,7 +8,7 @@
 //		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler { … }))
 //	}
 //
-// [Test] shows this test whole.
+// [Test] shows this test whole. manual/limits.md lists what a test can miss.
 //
 // # The names that you need
 //
@@ -29,8 +29,7 @@
 // testdata/effectonce in the folder of your package, and each later run begins with the plans there. It writes none in CI, with
 // EFFECTONCE_KEEP=0, for a known limit that the test can state, or if the plan did not fail again.
 //
-// To see whether a passing test would notice a bug, call [SelfCheck]. It plants known bugs in your code, and fails if one stays
-// unnoticed.
+// To see whether a passing test would notice a bug, call [SelfCheck].
 //
 // The package imports rapid, which registers flags of its own (-rapid.*) in the test binary. -rapid.seed gives the seed
 // if neither [Seed] nor EFFECTONCE_SEED does. The other flags apply only to your own properties.

@@ -17,31 +17,18 @@ import (
 //
 // nil acknowledges the message. After an error the message comes again. Give a handler to [Database.Handler] or
 // [InProcess]. See [adapters.Handler].
-//
-// The test of a handler has these limits:
-//   - If your code detects a timeout by its context instead of the error, that timeout must be at most two seconds, and at most
-//     half of the lease. Otherwise the kit does not wait for it.
-//   - The kit injects no fault into a request that only a worker's first delivery makes, such as a lazy load.
-//   - The kit can stop a worker between two requests only on a client that it has opened.
 type Handler = adapters.Handler
 
-// Message is one delivery to a [Handler]. Its fields are ID, Event, Kind and Body. ID is the same in each delivery of a
-// message.
+// Message is one delivery to a [Handler]. Its fields are ID, Event, Kind and Body.
 //
-// If the test watches no data, the handler announces its effect with the methods Apply, ApplyTx or SQL. Named, WithKey and
-// PutAside refine that. They are documented at [adapters.Message]:
+// If the test watches no data, the handler announces its effect with the methods Apply, ApplyTx or SQL. Named, WithKey and PutAside
+// refine that. They are documented at [adapters.Message]:
 //
 //	go doc github.com/effectonce/effectonce/adapters.Message
 type Message = adapters.Message
 
 // Harness tells [Test] how to open the code under test, and how to break its server. A [Database], [InProcess], [InMemory] or
 // the package of a broker usually makes it. Its fields are documented at [adapters.Harness].
-//
-// The harness of a consume loop has these limits:
-//   - A record that looks like a dead letter can hide a loss. A retry counter in a NATS bucket is such a record.
-//   - The kit breaks only the requests to the broker that it has seen for a new message, a duplicate or a failing handler.
-//   - No scene ends the lease of a claim in your database, or breaks its takeover. So also test your code as a [Handler].
-//   - The search has no races in retries, in dead letters, or from the third delivery on.
 type Harness = adapters.Harness
 
 // Env is what a [Harness] gets to open one worker: its namespace, the address of its proxy, and its clock. Its fields are
@@ -69,8 +56,7 @@ type Consumer = adapters.Consumer
 // [adapters.BatchConsumer].
 type BatchConsumer = adapters.BatchConsumer
 
-// Contract states facts about a store, such as its clock and its precision. The zero value is the strictest. Its fields are
-// documented at [model.Contract].
+// Contract states facts about a store, such as its clock and its precision. Its fields are documented at [model.Contract].
 type Contract = model.Contract
 
 // Spaces keeps one S for each namespace; [PerNamespace] makes it. Its methods are documented at [adapters.Spaces].
@@ -79,10 +65,8 @@ type Spaces[S any] = adapters.Spaces[S]
 // Lease is a short lease for a handler under test. Most handlers can keep their own, because the kit ages their data. Use this
 // one if a claim cannot be aged: plans then wait in real time until it ends. See also [HandlerLease].
 //
-// Ageing cannot end a claim in these cases:
-//   - The claim's time is in memory, or in a text or JSON column. Only the test of a store ages such columns.
-//   - The claim's token is a time.
-//   - Your effect runs in a transaction, and your code reads a stored time. Tables cannot age under an open transaction.
+// Ageing cannot end a claim whose token is a time, or whose time is in memory or in a text or JSON column. Only the test of a
+// store ages such columns.
 const Lease = config.HandlerLease
 
 // InProcess makes a [Harness] for a handler without a server. open makes the handler of one worker, and is called again after
@@ -95,12 +79,10 @@ func InProcess(open func() Handler) Harness {
 // a handler short.
 func Must[T any](v T, err error) T { return handlertest.Must(v, err) }
 
-// PerNamespace makes one S for each namespace, the first time it is needed: a store, a consumer's database, or a ledger of
-// effects. See [adapters.PerNamespace].
+// PerNamespace makes one S for each namespace; see [adapters.PerNamespace].
 func PerNamespace[S any](open func() S) *Spaces[S] { return adapters.PerNamespace(open) }
 
-// Shared makes a [Harness].Open for a store that lives in the test's process. All workers of a namespace share one store. See
-// [adapters.Shared].
+// Shared makes a [Harness].Open for a store that lives in the test's process. See [adapters.Shared].
 func Shared[S model.Store](open func() S) func(context.Context, Env) (model.Store, error) {
 	return adapters.Shared(open)
 }
@@ -144,13 +126,6 @@ const (
 //
 // If a relay gives an event up, the later events of its Key must still arrive, unless the test has [InOrder]. If it still repeats
 // a published event after [RecoversWithin] without faults, the verdict is NEVER ENDS.
-//
-// The test of a relay can miss:
-//   - a bug that needs both a full batch and a fault
-//   - an event that is published for ever, but less often than every five seconds
-//   - a race between two relays, because a relay has no search
-//   - a changed id, if the field's name does not look like an id, or the duplicate comes over five seconds after a lost ack
-//   - a writer that commits the outbox row before the business change
 type Event = adapters.Event
 
 // Experiment is the result of [DeliveryExperiment]. Its method String prints a table, and Wrong lists unexpected results.

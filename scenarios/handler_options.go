@@ -60,23 +60,12 @@ func Expect(watch string, rows ...string) Option {
 // After a fault, the kit ages the data by about 75 minutes, so the lease of a job must be shorter. If your queue elects a
 // leader, the leader's lease must end within 70 seconds. An external effect may repeat if a fault follows it, or if the job
 // outlasts its lease.
-//
-// The test can miss:
-//   - a job that overtakes its handler, if the job is slow to begin or silent for three seconds
-//   - a job that is lost only once, if a rerun shows that its retry can be late
-//   - a fault in the retry of a failed job, and a stall after failed work or in a takeover
-//   - a stall anywhere but at a request or an effect of the job
-//   - a wrong order of a Redis stream's entries, or a MAXLEN that drops unread ones
-//   - a bug that needs a full batch of a loop, because a loop with this option gets no backlog
 func DeferredWork(within time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("DeferredWork", within, &c.DeferredWork) }
 }
 
 // RedeliveryWindow is how long your broker or sender may repeat a message. A handler or loop that forgets a message earlier is
 // DOUBLED. The kit ages the test's data instead of waiting. Without this option, the test asks about a dedup window below an hour.
-//
-// Your code may take a timestamp from the message's body, and store it in a text column or in the name of a key. Ageing does not
-// move that timestamp. If your dedup window counts from it, the kit misses that the window is too short.
 func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }
@@ -84,12 +73,9 @@ func RedeliveryWindow(d time.Duration) Option {
 // RenewsClaims says that a live worker renews its claim. A repeated effect then fails the test even if the work took longer
 // than the lease.
 //
-// With a lease of at most 5 s, the test of a handler notices renewals also without this option, and lets one fail. The heartbeat
-// must then go on, or cancel the work.
-//
-// Heartbeats need real time, so give your code a short lease:
-//   - The kit delays a heartbeat only if the lease is [Lease], or at most 5 s with this option.
-//   - It finds a heartbeat that outlives its failed delivery only if the lease is at most 5 s, or 40 s with this option.
+// Heartbeats need real time, so give your code a lease of at most 5 s. The test of a handler then notices renewals also without
+// this option, and lets one fail. The heartbeat must go on after that, or cancel the work. The kit delays a heartbeat only with
+// this option, or if the lease is [Lease].
 func RenewsClaims() Option { return func(c *config.Config) { c.RenewsClaims = true } }
 
 // DiesOnPanic says that a panic in the effect ends the process of a handler, after its deferred functions. Without this option the

@@ -26,8 +26,6 @@ import (
 //   - If the middleware keeps only a 200, or only a 201, the endpoint answers with that status.
 //   - If the middleware replays a 500, the client goes on with a new key.
 //
-// An effect may repeat if the save of its response meets a crash or a fault of the store, or comes after the lease.
-//
 // Two users with one key must be kept apart, unless the test has [OneUser]. They differ in the header Authorization. If your code reads
 // the user elsewhere, copy it there in an edit function. For an endpoint with dedup code of its own, use [Webhook].
 func Middleware(mount func(endpoint http.Handler) http.Handler, edit ...func(*http.Request)) Handler {

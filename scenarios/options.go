@@ -17,8 +17,8 @@ func Seed(seed uint64) Option {
 	return func(c *config.Config) { c.Seed, c.HasSeed = seed, true }
 }
 
-// Budget sizes a test; the default is 10 seconds, and -short halves it. A store spends it on random plans. A handler, a loop or
-// a relay gives its random plans a part of it. The handwritten plans, the search of schedules and shrinking can take longer.
+// Budget sizes a test; the default is 10 seconds, and -short halves it. A store spends it on random plans. The handwritten plans,
+// the search of schedules and shrinking can take longer.
 //
 // A test with a Budget, Plans, a Duration, -short or a shard is sized: it may pass with a part of its work. A very slow store
 // then stops within two budgets. If too little has happened by then, the run is inconclusive, and names the budget that it needs.
@@ -35,26 +35,10 @@ func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudge
 // anyway. The run then tries all that the kit requires, so a busy machine checks what an idle one does. Only the deadline of go test
 // or of the context ends it early.
 //
-// A shard and the replay of one plan stay green, because they do only a part of the work. The gate judges the sum of the
-// shards.
-//
-// Even a complete pass can miss a bug that shows only once:
-//   - The bug shows during the first calls or deliveries, with which the kit measures your code.
-//   - The plan passes when it runs again, and ageing or a reused connection can explain its failure. report.html keeps the steps.
+// A shard and the replay of one plan stay green, because they do only a part of the work.
 //
 // A busy machine can hold a plan up until a real lease ends too early. The kit then tries the plan up to ten times, and waits up to
-// two minutes for a processor. If no try is in time, the pass is partial, unless the store itself waits or is that slow. Of a
-// store's plans, only replays and the races on a server get these tries, and only if they have no fault.
-//
-// The search skips interleavings that seem to equal one that it has run. So it can miss:
-//   - a bug in the order of sequence numbers, in a write behind a view or trigger, or in a table without transactions
-//   - state that a failed worker keeps in memory
-//   - another order of the parallel requests of one delivery
-//   - a race with a migration, a heartbeat or a poll
-//   - a race that needs two Redis pipelines to be split, or one split and a fault
-//   - in a large database, a bug that depends on the order of rows, on MariaDB's TRUNCATE, or on a time that only Cleanup or
-//     WatchFunc reads
-//   - code that fails without a custom Postgres setting which only a trigger makes
+// two minutes for a processor. If no try is in time, the pass is partial.
 func Complete() Option { return func(c *config.Config) { c.DemandComplete(true) } }
 
 // AllowPartial lets a test pass although work is missing, or a question is open. Use it only if the failure names no other line.
@@ -75,9 +59,6 @@ func Plans(n int) Option { return func(c *config.Config) { c.SetPlans("Plans", n
 
 // HandlerLease tells how long the claims of a handler or a loop last. Without this option the kit measures a lease of up to an
 // hour by ageing the data. If that fails, it waits up to 40 seconds before it calls a message stuck.
-//
-// If the lease is above 5 s, the kit misses what a running loop does until the lease ends, such as using up its retries. A
-// handler's claim that lasts for hours, and as long as its records, is no lease: a crash leaves its message stuck.
 func HandlerLease(d time.Duration) Option { return func(c *config.Config) { c.SetHandlerLease(d) } }
 
 // AtLeastOnce says that the effects of a handler or a consume loop may happen twice, for example because they are idempotent. The kit
@@ -132,9 +113,9 @@ const (
 
 // Workers selects how the workers of a store's concurrent plans run.
 //
-// With Workers(Processes) on Unix, a store's concurrent workers are copies of the test binary. A crash is then kill -9, and a
-// stall stops the process. This needs a shared server and Harness.Process, and is several times slower. A worker that crashes
-// on its own is reported, but is no violation.
+// With Workers(Processes) on Unix, a store's concurrent workers are copies of the test binary. A crash is then kill -9, and a stall
+// stops the process. This needs a shared server and Harness.Process, and is several times slower. A worker that crashes on its own
+// is reported, but is no violation.
 func Workers(kind WorkerKind) Option {
 	return func(c *config.Config) { c.SetWorkers("Workers", string(kind)) }
 }

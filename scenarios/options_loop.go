@@ -13,12 +13,6 @@ import (
 //
 // For a handler it is how long the kit holds a worker, to see whether that gives up before its lease ends. With [DeferredWork]
 // it is also how long a job may wait for a sweeper or a retry after a fault; by default 65 seconds.
-//
-// The test of a loop can miss:
-//   - what a retry consumer does, if it has no group or waits longer than half of this time
-//   - a delivery limit that your code does not declare, or does not reach within this time
-//   - a long series of failures, if your loop backs off for more than two seconds
-//   - a bug that needs a full batch, if the backlog does not drain within the [Budget] and the broker's limits
 func RecoversWithin(d time.Duration) Option { return func(c *config.Config) { c.SetRecovery(d) } }
 
 // Outlasts is how long a writer may take to commit, and a broker may be down, without a relay losing an event. The kit waits so long in

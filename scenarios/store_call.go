@@ -89,9 +89,8 @@ func (c Call) Replay(result []byte) {
 
 // ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or in a completion. See [Message.ApplyTx].
 //
-// Except in a completion by key, plans let it return an error, before or after its write, as a handler does. The transaction stays
-// usable. Hand that error to the store. If the store's callback cannot fail, drop the error: the pass then lists handler faults
-// as not checked.
+// Except in a completion by key, plans let it return an error, before or after its write. The transaction stays usable. Hand that
+// error to the store, or drop it if the store's callback cannot fail.
 func (c Call) ApplyTx(ctx context.Context, tx any) error { return c.effect().ApplyTx(ctx, tx) }
 
 // SQL is that effect as a statement, for a transaction that ApplyTx does not know.

@@ -19,8 +19,6 @@ import (
 // A janitor goroutine need not stop. Give it an interval of a minute, because one that ticks each second makes the test slow.
 // The clock cannot move while the store waits for I/O or sleeps under a lock, and the test then ends with an error. If the
 // lease is above 5 s and the TTL above 10 s, they may be wrong by a second; set Contract.Precision for a stricter check.
-//
-// The test misses a race between a call and a janitor or a background write.
 func InMemoryWithFakeClock(t *testing.T, open func() Store) Harness {
 	if open == nil {
 		return unusable(errors.New("InMemoryWithFakeClock needs a function that makes the store"))

@@ -37,9 +37,8 @@ type Store interface {
 //		},
 //	}
 //
-// Set Begin, Complete or CompleteByKey, and one of Prune, TTL and Forever.
-// For a DONE message, Begin returns false or the error in ErrDone. If it refuses a held message in the same way, the test fails as
-// inconclusive.
+// Set Begin, Complete or CompleteByKey, and one of Prune, TTL and Forever. For a DONE message, Begin returns false or the error in
+// ErrDone. If it refuses a held message in the same way, the test fails as inconclusive.
 type ByClaim[C any] struct {
 	// Begin claims the message for [Call.Lease], and reports whether the caller got the claim. If Complete stores
 	// [Call.Result], Begin hands that of a DONE message to [Call.Replay].

@@ -26,7 +26,7 @@ func (d Database[DB]) Retries(n int) Database[DB] {
 }
 
 // Store returns a harness for a dedup store or an inbox on this database. open makes the store of one worker, and names its
-// functions. It is called several times, because each worker has connections of its own.
+// functions.
 //
 // Store first makes a few calls, to find out which clock decides, which keys the store refuses, and other facts of the Contract.
 // If the functions cannot be tested, the harness returns that error when it is opened.
@@ -148,7 +148,6 @@ func functionsOf(open func() Store) (_ *storefuncs.Functions, err error) {
 	return f, nil
 }
 
-// harnessBuilder completes a harness for the functions of a store. Its fields come from [Database] and [adapters.StoreServer].
 type harnessBuilder struct {
 	Harness
 	open      func(Env) (*storefuncs.Functions, error)

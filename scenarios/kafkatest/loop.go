@@ -21,11 +21,6 @@
 //     elections.
 //   - Each plan deletes its topics and groups; transactional ids stay until they expire. The next test removes what a killed
 //     run left. For a test on another machine, a run that stands still for 15 s counts as killed.
-//
-// # Limits
-//
-//   - No plan has gaps between offsets, aborted records, or a start at the newest offset.
-//   - If your heartbeat is slower than 6 s, the kit misses unfinished work when a partition is revoked.
 package kafkatest
 
 import (
@@ -45,11 +40,11 @@ type Env struct {
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. value is the value of the Kafka message, or the key or header that holds
-// the id. Use the message's ApplyTx in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. value is the value of the Kafka message, or the key or header that holds the
+// id.
 func (e Env) Message(value []byte) scenarios.Message { return e.message(value) }
 
-// Apply makes the business effect of a message, outside of any database. It has the form of a handler.
+// Apply makes the business effect of a message, outside of any database.
 func (e Env) Apply(ctx context.Context, value []byte) error { return e.message(value).Apply(ctx) }
 
 // PutAside says that the loop gives up on a message and has moved it to a dead-letter table. The kit sees by itself if the
@@ -77,8 +72,8 @@ func Topic(name string) Option { return func(l *adapters.Loop) { l.Topic = name 
 // Group names the consumer group, for a loop that cannot take env.Group.
 func Group(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
-// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
-// returns earlier, it is started again, as a supervisor does.
+// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it returns
+// earlier, it is started again.
 func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	l := loopOf(t, options)
@@ -87,7 +82,6 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 }
 
 // LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
-// An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	h := d.Loop(loopOf(t, options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })

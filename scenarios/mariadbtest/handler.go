@@ -1,17 +1,5 @@
 // Package mariadbtest brings MariaDB or MySQL to the test of a handler, a loop, a relay or a store. It finds or starts a
-// server, applies your schema, and gives each worker its own connections:
-//
-//	func TestOrders(t *testing.T) {
-//		scenarios.Test(t, mariadbtest.Handler(t, schema, func(db *sql.DB) scenarios.Handler {
-//			inbox := orders.NewInbox(db)
-//			return func(ctx context.Context, m scenarios.Message) error {
-//				return inbox.Once(ctx, m.ID, func(tx *sql.Tx) error { return m.ApplyTx(ctx, tx) })
-//			}
-//		}))
-//	}
-//
-// A private server, and one with TLS, keeps goroutines for later tests. [github.com/effectonce/effectonce/adapters/backend] has the
-// option that makes goleak ignore them.
+// server, applies your schema, and gives each worker its own connections. [scenarios.Test] shows the whole test of a handler.
 //
 // # On an existing server
 //
@@ -35,7 +23,7 @@
 //     crash that server.
 //   - On an existing server, add ?innodb_snapshot_isolation=OFF to the DSN.
 //
-// # Limits
+// # Deadlocks
 //
 // A deadlock can have another victim each time, so that a search cannot repeat its schedules. Insert the dedup record before any
 // read that locks.
@@ -63,21 +51,16 @@ import (
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, a private process
-// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
-//
-// schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
-//
-// open makes the handler of one worker. It receives an open *sql.DB, a [scenarios.Address], or a connection string for
-// go-sql-driver, with which gorm opens its database. It is called several times, because each worker has connections of
-// its own.
+// Handler is short for [Database] and its method Handler.
 func Handler[DB *sql.DB | string | scenarios.Address](t testing.TB, schema string, open func(DB) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database[DB](t, schema).Handler(open)
 }
 
-// Database finds or starts MariaDB, and applies schema to a new database. Without a server it fails the test.
-// [scenarios.Database] lists the methods of the result.
+// Database finds or starts MariaDB, and applies schema to a new database, like a file of [FromFiles]. The server is the one that
+// EFFECTONCE_MARIADB_DSN names, a private process or a container. Without a server it fails the test.
+//
+// Each worker gets an open *sql.DB, a [scenarios.Address], or a connection string for go-sql-driver.
 func Database[DB *sql.DB | string | scenarios.Address](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()
 	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}))
@@ -91,9 +74,8 @@ func Database[DB *sql.DB | string | scenarios.Address](t testing.TB, schema stri
 // below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, the
 // test is inconclusive.
 //
-// Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights are
-// left out, because the schema and the handler run as a user whose rights end at that database. If the server's DSN may not create
-// that user, a file that names a database is refused.
+// Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights
+// are left out.
 func FromFiles[DB *sql.DB | string | scenarios.Address](t testing.TB, folder fs.FS) scenarios.Database[DB] {
 	t.Helper()
 	read, err := sqlscript.Read(folder)
@@ -105,9 +87,8 @@ func FromFiles[DB *sql.DB | string | scenarios.Address](t testing.TB, folder fs.
 	return newDatabase[DB](t, schema)
 }
 
-// Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database.
-// The DSN is one for go-sql-driver, with multiStatements=true. On an existing server whose DSN may create users, its rights end at
-// that database. processtest.Migrate turns a command into migrate.
+// Migrated is [Database] with the team's own migration tool. The kit calls migrate for each new, empty database. The DSN is one for
+// go-sql-driver, with multiStatements=true. processtest.Migrate turns a command into migrate.
 func Migrated[DB *sql.DB | string | scenarios.Address](t testing.TB, migrate func(ctx context.Context, dsn string) error) scenarios.Database[DB] {
 	t.Helper()
 	return newDatabase[DB](t, schema{isTool: true, apply: func(ctx context.Context, l login) error {

@@ -36,11 +36,11 @@ type Env struct {
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. data is the body of the NATS message, or the subject or header that holds
-// the id. Use the message's ApplyTx in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. data is the body of the NATS message, or the subject or header that holds the
+// id.
 func (e Env) Message(data []byte) scenarios.Message { return e.message(data) }
 
-// Apply makes the business effect of a message, outside of any database. It has the form of a handler.
+// Apply makes the business effect of a message, outside of any database.
 func (e Env) Apply(ctx context.Context, data []byte) error { return e.message(data).Apply(ctx) }
 
 // PutAside says that the loop gives up on a message and has moved it to a dead-letter table. The kit sees by itself if the loop
@@ -73,8 +73,8 @@ func Stream(config jetstream.StreamConfig) Option {
 // Consumer names the durable consumer, for a loop that cannot take env.Consumer.
 func Consumer(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
-// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
-// returns earlier, it is started again, as a supervisor does.
+// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it returns
+// earlier, it is started again.
 func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	l := loopOf(options)
@@ -83,7 +83,6 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 }
 
 // LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
-// An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	h := d.Loop(loopOf(options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })

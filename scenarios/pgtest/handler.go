@@ -1,34 +1,5 @@
 // Package pgtest brings Postgres to the test of a handler, a loop, a relay or a store. It finds or starts a server, applies
-// your schema, and gives each worker its own connections:
-//
-//	func TestOrders(t *testing.T) {
-//		const schema = `CREATE TABLE inbox (id text PRIMARY KEY); CREATE TABLE orders (n serial, event_id text)`
-//		db := pgtest.Database[*sql.DB](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
-//		scenarios.Test(t, db.Handler(func(db *sql.DB) scenarios.Handler {
-//			return func(ctx context.Context, m scenarios.Message) error {
-//				tx, err := db.BeginTx(ctx, nil)
-//				if err != nil {
-//					return err
-//				}
-//				defer tx.Rollback()
-//				result, err := tx.ExecContext(ctx, "INSERT INTO inbox VALUES ($1) ON CONFLICT DO NOTHING", m.ID)
-//				if err != nil {
-//					return err
-//				}
-//				inserted, err := result.RowsAffected()
-//				if err != nil || inserted == 0 {
-//					return err // nil for a duplicate
-//				}
-//				_, err = tx.ExecContext(ctx, "INSERT INTO orders (event_id) VALUES ($1)", m.ID)
-//				if err != nil {
-//					return err
-//				}
-//				return tx.Commit()
-//			}
-//		}))
-//	}
-//
-// Watch tells the kit where the effect is. Without a watch, the handler calls m.ApplyTx(ctx, tx) in place of its work.
+// your schema, and gives each worker its own connections. [scenarios.Test] shows the whole test of a handler.
 //
 // The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
 //
@@ -54,9 +25,6 @@
 //
 // A *sql.DB runs on pgx. If your service uses lib/pq or another driver, name it with [WithDriver].
 //
-// A private server, and one with TLS, keeps goroutines for later tests. [github.com/effectonce/effectonce/adapters/backend] has the
-// option that makes goleak ignore them.
-//
 // # On an existing server
 //
 // The test gets a new database and keeps the rights of the DSN. In a file, CREATE DATABASE, ALTER DATABASE and \connect mean
@@ -76,10 +44,6 @@
 //
 // To restore a large database quickly, the kit adds the trigger effectonce_undo to each table if it is a superuser. Your code
 // can see that trigger in the catalog. 600 rows or 30 empty tables count as large.
-//
-// # Limits
-//
-// No plan cancels a commit while it waits for a standby.
 package pgtest
 
 import (
@@ -105,20 +69,16 @@ import (
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = serverpool.New(pgserver.Pool)
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, a private process
-// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
-//
-// schema is the SQL that creates the handler's tables. It is applied once, to a new database, like a file of [FromFiles].
-//
-// open makes the handler of one worker. It receives an open *sql.DB or *pgxpool.Pool, or, for every other driver, a
-// connection string or a [scenarios.Address]. It is called several times, because each worker has connections of its own.
+// Handler is short for [Database] and its method Handler.
 func Handler[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing.TB, schema string, open func(DB) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database[DB](t, schema).Handler(open)
 }
 
-// Database finds or starts Postgres, and applies schema to a new database. Without a server it fails the test.
-// [scenarios.Database] lists the methods of the result.
+// Database finds or starts Postgres, and applies schema to a new database, like a file of [FromFiles]. The server is the one that
+// EFFECTONCE_POSTGRES_DSN names, a private process or a container. Without a server it fails the test.
+//
+// Each worker gets an open *sql.DB or *pgxpool.Pool. For other drivers, it gets a connection string or a [scenarios.Address].
 func Database[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing.TB, schema string) scenarios.Database[DB] {
 	t.Helper()
 	return newDatabase[DB](t, schemaOf(sqlscript.File{Name: "schema", Text: schema}), nil)

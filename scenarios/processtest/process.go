@@ -16,10 +16,6 @@
 //
 //   - A consumer has 5 seconds to start and a relay has 7, unless RecoversWithin is longer. Queries during the start meet no
 //     faults.
-//   - A process gets at most two HTTP requests at a time, so its pool is rarely exhausted.
-//   - The kit does not see local files, such as an SQLite database.
-//   - The kit reuses processes, so it can miss a bug that depends on the moment of a start.
-//   - A shutdown is not checked if SIGTERM kills the process, or if it takes over 4 seconds.
 //   - SIGTERM goes to the command, but not to its children. SIGKILL follows after 4 seconds.
 //   - If your service sends a query after its response, for example to an access log, the search may not finish. The test is
 //     then inconclusive.
@@ -92,8 +88,8 @@ func Start(alive context.Context, c Command) {
 	p.Join(p)
 }
 
-// Run is a consume loop or a relay. Return its result from the function that you give to kafkatest, natstest or rabbittest. When ctx
-// ends, the process gets SIGTERM, and four seconds later SIGKILL.
+// Run is a consume loop or a relay. Return its result from the function that you give to kafkatest, natstest or rabbittest. When
+// ctx ends, the process gets SIGTERM.
 func Run(ctx context.Context, c Command) error {
 	const endsInstance = false
 	p := child.Start(ctx, c.child(), endsInstance)

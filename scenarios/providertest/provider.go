@@ -28,11 +28,6 @@ import (
 // If the provider keeps separate keys for each path, let Key return the path together with the key. If it is meant to drop a
 // second request, such as a repeated alert, let Effect return "" for that request. In the test of a loop, a request must carry
 // the message's id in its URL, a header or its body. The kit reads only the first MiB of a gzipped body.
-//
-// A test can miss these bugs of keys:
-//   - If two messages share a key, the kit notices that only if their requests contain their ids.
-//   - The kit does not check the key of a request that only the first message makes.
-//   - If two effects of one message share a key, the kit misses that the provider drops the second.
 type Provider struct {
 	// Answer writes the response. A request counts as executed if the status is below 300. By default the response is "{}".
 	Answer http.HandlerFunc

@@ -1,19 +1,8 @@
 // Package rabbittest tests a team's own RabbitMQ consumer or outbox relay. It runs the code unchanged, in several instances, on a
-// real server:
+// real server. scenarios/manual/rabbitmq.md has a whole test.
 //
-//	func TestOrdersConsumer(t *testing.T) {
-//		scenarios.Test(t, rabbittest.Loop(t, func(ctx context.Context, env rabbittest.Env) error {
-//			conn, err := amqp.Dial(env.URL)
-//			if err != nil {
-//				return err
-//			}
-//			defer conn.Close()
-//			return orders.Consume(ctx, conn, env.Queue, env.Apply)
-//		}), scenarios.AtLeastOnce())
-//	}
-//
-// The loop declares its own exchanges and queues. The server is the one that EFFECTONCE_RABBITMQ_URL names, a private process, or
-// a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
+// The loop declares its own exchanges and queues. The server is the one that EFFECTONCE_RABBITMQ_URL names, a private process, or a
+// container. Without a server the test fails.
 //
 // A proxy puts a random prefix before each exchange and queue, which leaves 217 bytes for a queue's name. So your real queues
 // are out of reach, and their policies do not apply. A policy that matches all names does apply. The kit overrides that
@@ -55,11 +44,10 @@ type Env struct {
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. body is the body of the delivery, or its MessageId. Use the message's ApplyTx
-// in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. body is the body of the delivery, or its MessageId.
 func (e Env) Message(body []byte) scenarios.Message { return e.message(body) }
 
-// Apply makes the business effect of a message, outside of any database. It has the form of a handler.
+// Apply makes the business effect of a message, outside of any database.
 func (e Env) Apply(ctx context.Context, body []byte) error { return e.message(body).Apply(ctx) }
 
 // PutAside says that the loop gives up on a message and has moved it to a dead-letter table. The kit sees a dead-letter queue by itself.
@@ -102,8 +90,8 @@ func Declare(declare func(*amqp.Channel) error) Option {
 	return func(s *settings) { s.declare = declare }
 }
 
-// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
-// returns earlier, it is started again, as a supervisor does.
+// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it returns
+// earlier, it is started again.
 func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	l := loopOf(t, options)
@@ -112,7 +100,6 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 }
 
 // LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
-// An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	h := d.Loop(loopOf(t, options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })

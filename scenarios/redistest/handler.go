@@ -11,9 +11,6 @@
 //		}))
 //	}
 //
-// Watch tells the kit where the effect is; its query is a command. Without a watch, the handler calls m.Apply(ctx) in place of
-// its work.
-//
 // The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
 //
 //	func TestMarks(t *testing.T) {
@@ -31,9 +28,6 @@
 //
 // If your code selects a logical database by itself, the kit ages and restores that one, too, unless another test is using it.
 // A loop's plans that need their own data then run one at a time.
-//
-// A private server, and one with TLS, keeps goroutines for later tests. [github.com/effectonce/effectonce/adapters/backend] has the
-// option that makes goleak ignore them.
 //
 // # On an existing server
 //
@@ -79,19 +73,14 @@ import (
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = redisserver.Pool()
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, a private process
-// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
-//
-// open makes the handler of one worker, with a client of its own. The client has selected an empty logical database. On an
-// existing server, EFFECTONCE_REDIS_DATABASE chooses another one. There the kit refuses writes to keys that the test did not create,
-// and deletes the test's own keys at the end.
+// Handler is short for [Database] and its method Handler.
 func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database(t).Handler(open)
 }
 
-// Database finds or starts Redis, and gives each worker a go-redis client. Without a server it fails the test.
-// [scenarios.Database] lists the methods of the result.
+// Database finds or starts Redis, and gives each worker a go-redis client. The server is the one that EFFECTONCE_REDIS_URL names, a
+// private process or a container. Without a server it fails the test.
 //
 // When a worker ends, its commands fail with [redis.ErrClosed]. The channel of a subscription stays open until your code closes it.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {

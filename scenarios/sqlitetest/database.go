@@ -8,17 +8,10 @@
 // workers, and ages the data. A full disk undoes one statement in some plans, and the whole transaction in others. A file has no
 // network, so no request is lost.
 //
-// Drivers differ, so the kit first tries yours on a scratch file: how it runs a script, whether an error comes from Query or from
-// the rows, and which lock its BeginTx takes. If it can commit a statement and still return the context's error, plans have that, too.
+// If your driver can commit a statement and still return the context's error, plans have that, too.
 //
 // Your code has to use the pool that it gets. The kit waits for locks in place of SQLite's busy handler, for as long as your
 // busy_timeout says. It reads the rows of a query at once, and sql.Conn.Raw does not reach the driver's connection.
-//
-// The kit skips the Down section of a schema. A pragma in the schema reaches each worker, but production needs it in the DSN.
-//
-// # Limits
-//
-// The kit misses rows that stay open and keep their lock. With [OneProcess], it misses what the store does at a restart.
 package sqlitetest
 
 import (
@@ -39,10 +32,10 @@ import (
 
 // Database returns a database on which each worker opens the file itself, as several processes do.
 //
-// driver is the name under which your test has registered it, such as "sqlite3" or "sqlite". dsn is that of production. The kit keeps
-// its parameters, and never opens its path: each plan gets a new file in a temporary folder. schema runs in each of them. It may be
-// empty if the store makes its own tables. Its Down sections are skipped. Its pragmas for a connection, such as foreign_keys = ON, reach
-// each worker, unless the DSN sets them.
+// driver is the name under which your test has registered it, such as "sqlite3" or "sqlite". dsn is that of production. The kit
+// keeps its parameters, and never opens its path: each plan gets a new file in a temporary folder. schema runs in each of them. It
+// may be empty if the store makes its own tables. Its Down sections are skipped. Its pragmas for a connection, such as foreign_keys
+// = ON, reach each worker, unless the DSN sets them. Production needs them in the DSN.
 //
 // The result takes a Store, a Handler or a Service, with seeds and watches. It takes no loop and no relay.
 func Database(t testing.TB, driver, dsn, schema string) scenarios.Database[*sql.DB] {

@@ -36,7 +36,7 @@ func TestPermissiveMoveHidesNoWrongStore(t *testing.T) {
 		cleansUpBlindly:     model.ExclusiveClaim,       // a broken call may have taken effect
 		keepsOldFingerprint: model.TypedAnswers,         // another payload may take a claim over
 		grantsAtTimeout:     model.ExclusiveClaim,       // a call may meet a fault
-		keepsTwoWindows:     "",                         // the comment of scenarios.Store names this limit
+		keepsTwoWindows:     "",                         // scenarios/manual/limits.md names this limit
 		"":                  "",
 	} {
 		r := handwrittenOnly(t, func() scenarios.Store { return newMapStore(flaw) }, testharness.EveryRisk)
