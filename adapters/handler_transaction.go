@@ -69,7 +69,6 @@ func fieldOf(v reflect.Value, name string) reflect.Value {
 	return v.FieldByName(name)
 }
 
-// execByGorm calls Exec(statement), which returns a *gorm.DB with the error in its field Error.
 func execByGorm(db reflect.Value) func(context.Context, string) error {
 	return func(ctx context.Context, statement string) error {
 		db := db

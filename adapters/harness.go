@@ -78,8 +78,7 @@ type Harness struct {
 	// calls it when a call got no reply. If nil, the kit must assume that such a request can still take effect later,
 	// so it finds fewer bugs.
 	Settled func(ctx context.Context, namespace string) error
-	// Blocked returns the sessions that hold a lock for which this session of the server waits; none if it is not waiting.
-	// With it the kit can tell a request that waits for another worker from a slow one.
+	// Blocked is like [Data].Blockers. With it the kit can tell a request that waits for another worker from a slow one.
 	Blocked func(ctx context.Context, backendPID uint32) (by []uint32, err error)
 	// Outcome tells whether an error of the store proves that the call changed nothing. If nil, the kit uses
 	// [model.OutcomeOf], which knows the errors of the package model. Return that for every error that you do not know.

@@ -20,7 +20,7 @@ func PerNamespace[S any](open func() S) *Spaces[S] {
 	return &Spaces[S]{open: open, of: map[string]S{}}
 }
 
-// Get returns the value of a namespace. All workers of the namespace share it.
+// Get returns the value of a namespace.
 func (s *Spaces[S]) Get(namespace string) S {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// FakeClock is the time of one store in the test's process. scenarios.InMemoryWithFakeClock provides it, so a test need not.
+// FakeClock is the time of one store in the test's process. scenarios.InMemoryWithFakeClock provides it.
 type FakeClock interface {
 	// Now is the time of the latest call or sleep.
 	Now() time.Time

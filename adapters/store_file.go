@@ -1,7 +1,7 @@
 package adapters
 
-// File is a database without a network, such as one of SQLite. Its statements can fail, but none is lost.
-// The package sqlitetest provides it, so a test need not. The kit uses these methods if no proxy stands in front of the file.
+// File is a database without a network, such as one of SQLite. Its statements can fail, but none is lost. The package sqlitetest
+// provides it. The kit uses these methods if no proxy stands in front of the file.
 type File interface {
 	// Statements counts those that the workers have made.
 	Statements() int

@@ -9,7 +9,6 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-// setAttributes tells go test -json how the run ended. gotestsum makes a property in JUnit's XML of each attribute.
 func setAttributes(t *testing.T, r *checker.Report) {
 	t.Attr("effectonce.verdict", string(r.Verdict))
 	if r.Completeness != "" {

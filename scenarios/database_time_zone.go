@@ -37,7 +37,6 @@ func (d Database[DB]) TimeZone(zone string) Database[DB] {
 	return d
 }
 
-// prepareInZone reports whether a server has zones, and no stated one yet.
 func (d *Database[DB]) prepareInZone(zone string) (hasZones bool) {
 	offsets, badZone := offsetsOf(zone, time.Now())
 	d.Data = slices.Clone(d.Data)

@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/output/report"
 )
 
-// noteCause names the reason outside the run for which work is missing.
 func noteCause(ctx context.Context, c *config.Config, r *checker.Report) {
 	if !slices.ContainsFunc(r.Shortfalls, func(s checker.Shortfall) bool { return r.KindOf(s) == checker.WorkMissing }) {
 		return

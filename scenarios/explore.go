@@ -149,7 +149,6 @@ func hideSecrets(r *checker.Report) {
 	}
 }
 
-// keepViolation returns a violation that was found also if the run then ends with an error.
 func keepViolation(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	var found atomic.Pointer[checker.Report]
 	witness := interference.Of(ctx)
@@ -209,7 +208,6 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	return r, err
 }
 
-// testOf returns the test of a handler, a loop or a relay. All three take the same way, which rig.Rig.Test shows from top to bottom.
 func testOf(ctx context.Context, h *Harness) playscenes.Test {
 	run := handlertest.Run
 	switch tierOf(h) {
@@ -274,12 +272,11 @@ func judgeFile(name string, harness *Harness) (checker.Report, error) {
 	return Judge(text, model.Contract{})
 }
 
-// DeliveryExperiment measures how many effects are lost or duplicated when 5 % of the acknowledgements are lost and 2 % of
-// the deliveries crash: for a consumer that acknowledges first, one without a dedup store, and one with the harness's
-// store. A broker delivers to concurrent workers; every loss and every crash is decided before.
+// DeliveryExperiment measures how many effects are lost or duplicated when 5 % of the acknowledgements are lost and 2 % of the
+// deliveries crash: for a consumer that acknowledges first, one without a dedup store, and one with the harness's store.
 //
-// Only the options Seed, Messages and Out apply. With Out, a new folder below it gets experiment.json, duplicates.svg, and
-// the plan and history of each unexpected row.
+// Only the options Seed, Messages and Out apply. With Out, a new folder below it gets experiment.json, duplicates.svg, and the plan
+// and history of each unexpected row.
 //
 // An error says that the harness or the settings are unusable, or that a file cannot be written. [Experiment.Wrong] lists
 // unexpected results. The contract's waivers do not apply.

@@ -19,10 +19,8 @@ import (
 // [InProcess]. See [adapters.Handler].
 type Handler = adapters.Handler
 
-// Message is one delivery to a [Handler]. Its fields are ID, Event, Kind and Body.
-//
-// If the test watches no data, the handler announces its effect with the methods Apply, ApplyTx or SQL. Named, WithKey and PutAside
-// refine that. They are documented at [adapters.Message]:
+// Message is one delivery to a [Handler]. Its fields ID, Event, Kind and Body, and its methods such as Apply and ApplyTx, are
+// documented at [adapters.Message]:
 //
 //	go doc github.com/effectonce/effectonce/adapters.Message
 type Message = adapters.Message
@@ -48,12 +46,11 @@ type Server = adapters.Server
 // [adapters.Process]. For a handler or a loop, use package processtest.
 type Process = adapters.Process
 
-// Consumer is an interface for a store together with its handler, tested as a black box. Its method Deliver is documented at
-// [adapters.Consumer]. A [Handler] is simpler.
+// Consumer is an interface for a store together with its handler, tested as a black box. See [adapters.Consumer]. A [Handler] is
+// simpler.
 type Consumer = adapters.Consumer
 
-// BatchConsumer is a [Consumer] that takes several messages in one call. Its method DeliverBatch is documented at
-// [adapters.BatchConsumer].
+// BatchConsumer is a [Consumer] that takes several messages in one call. See [adapters.BatchConsumer].
 type BatchConsumer = adapters.BatchConsumer
 
 // Contract states facts about a store, such as its clock and its precision. Its fields are documented at [model.Contract].
@@ -75,8 +72,7 @@ func InProcess(open func() Handler) Harness {
 	return Harness{OpenHandler: func(context.Context, Env) (Handler, error) { return open(), nil }}
 }
 
-// Must returns v. It panics on an error, and the test of a handler then reports that error. It keeps the function that opens
-// a handler short.
+// Must returns v. It panics on an error, and the test of a handler then reports that error.
 func Must[T any](v T, err error) T { return handlertest.Must(v, err) }
 
 // PerNamespace makes one S for each namespace; see [adapters.PerNamespace].

@@ -33,9 +33,9 @@ func LogsDeliveries(tables ...string) Option {
 	return func(c *config.Config) { c.LogsDeliveries = append(c.LogsDeliveries, tables...) }
 }
 
-// Events lists several events about one thing, such as "created", "paid" and "refunded", or a checkout call and its webhook. Each has an
-// ID of its own, its name in [Message].Kind, and the thing's id in Event. The kit repeats, reorders, overlaps and breaks them, and judges
-// the result after all of them. With [InOrder], each comes only after those before it were acknowledged, and duplicates come at any time.
+// Events lists several events about one thing, such as "created", "paid" and "refunded", or a checkout call and its webhook. Each
+// has an ID of its own, its name in [Message].Kind, and the thing's id in Event. With [InOrder], each comes only after those before
+// it were acknowledged, and duplicates come at any time.
 //
 // Events takes 2 to 5 names, or up to 9 with InOrder. Your handler must accept the events in the listed order. If an event has a
 // timestamp, it must be the same in each delivery. So create it in the function of [Body], which runs once for each event.
@@ -65,7 +65,7 @@ func DeferredWork(within time.Duration) Option {
 }
 
 // RedeliveryWindow is how long your broker or sender may repeat a message. A handler or loop that forgets a message earlier is
-// DOUBLED. The kit ages the test's data instead of waiting. Without this option, the test asks about a dedup window below an hour.
+// DOUBLED. Without this option, the test asks about a dedup window below an hour.
 func RedeliveryWindow(d time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("RedeliveryWindow", d, &c.RedeliveryWindow) }
 }

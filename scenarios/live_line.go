@@ -27,7 +27,6 @@ func liveLine(t *testing.T) func(string) {
 	}
 }
 
-// toTerminal does nothing if the test has no terminal, as in CI.
 func toTerminal(text string) {
 	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
 		fmt.Fprintln(terminal, text)

@@ -26,9 +26,8 @@ func Seed(seed uint64) Option {
 // A handler, loop or relay spends up to a quarter of the budget on random plans. If one plan would wait longer than that quarter,
 // such as for a lease in real time, a sized test runs them only with Plans, Duration or [Complete].
 //
-// The search has 40 s to reach one preemption with one fault. If you set a Budget below 10 s or above 40 s, that budget is the
-// limit instead. If leases pass in real time, the limit is always the budget. The search gets three times as long if the test
-// has background jobs, if each crash needs a new process, or on Postgres without reused backends.
+// The search usually has 40 s to reach one preemption with one fault. If you set a Budget below 10 s or above 40 s, that budget
+// is the limit instead.
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
 
 // Complete demands a complete pass also of a run that [Budget], [Plans], [Duration] or -short has sized. Any other test demands it
@@ -42,7 +41,6 @@ func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudge
 func Complete() Option { return func(c *config.Config) { c.DemandComplete(true) } }
 
 // AllowPartial lets a test pass although work is missing, or a question is open. Use it only if the failure names no other line.
-// The gate refuses such a pass, unless it has -complete=false.
 func AllowPartial() Option { return func(c *config.Config) { c.DemandComplete(false) } }
 
 // Duration runs plans of all tiers again and again for this time, for example in a nightly job. It replaces Budget and
@@ -80,8 +78,7 @@ func Messages(n int) Option { return func(c *config.Config) { c.SetMessages("Mes
 // files.
 func Out(dir string) Option { return func(c *config.Config) { c.Out = dir } }
 
-// Only runs these tiers and no other. A handler has two: [Handwritten], its scenes, and [Concurrent], its search
-// and random plans.
+// Only runs these tiers and no other.
 func Only(tiers ...Tier) Option {
 	return func(c *config.Config) { c.Only = append(c.Only, tiers...) }
 }
@@ -91,13 +88,13 @@ func Without(tiers ...Tier) Option {
 	return func(c *config.Config) { c.Without = append(c.Without, tiers...) }
 }
 
-// Classes restricts the chaos tier to these fault classes. Only a store takes this option.
+// Classes restricts a store's chaos tier to these fault classes.
 func Classes(classes ...FaultClass) Option {
 	return func(c *config.Config) { c.Classes = append(c.Classes, classes...) }
 }
 
-// Require fails the test if the store lacks a capability, which is the name of an optional interface such as "Fencer". A
-// wrapper that hides a method would otherwise make the test check less, and pass. Only a store takes this option.
+// Require fails the test if the store lacks a capability, which is the name of an optional interface such as "Fencer". A wrapper
+// that hides a method would otherwise make the test check less, and pass.
 func Require(capability ...string) Option {
 	return func(c *config.Config) { c.Require = append(c.Require, capability...) }
 }

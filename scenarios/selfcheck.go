@@ -13,12 +13,11 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/store/worker"
 )
 
-// SelfCheck shows whether [Test] would find a bug in your store. It spoils the store on purpose: it accepts a stale claim, forgets
-// DONE, ends a lease one unit too early, loses an effect, and so on. The test fails if the kit does not notice one of them,
-// although the store's interfaces could show it. With -v it prints a table.
+// SelfCheck shows whether [Test] would find a bug in your store. It plants known bugs, such as a forgotten DONE or a lost effect.
+// The test fails if the kit does not notice one of them, although the store's interfaces could show it. With -v it prints a table.
 //
-// It needs the same harness as [Test]. It works with a handler, a consume loop, an inbox and a consumer, too, but refuses a
-// relay and the option [Events]. Your code must pass as it is. A store in process takes a few seconds.
+// It needs the same harness as [Test]. It works with a handler, a consume loop, an inbox and a consumer, too, but refuses a relay
+// and the option [Events]. Your code must pass as it is.
 //
 // Give it the options of your test: each saboteur meets the plans that [Test] runs with them, and no more. Duration, shards,
 // worker processes and faults of the server do not apply.

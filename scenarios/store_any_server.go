@@ -72,7 +72,6 @@ func OnServer(s AnyServer, open func(addr string) Store) Harness {
 	return b.harness()
 }
 
-// askedMessages are those of one namespace that may have a record.
 type askedMessages struct{ keys sync.Map }
 
 func (m *askedMessages) watch(f *storefuncs.Functions) {

@@ -11,8 +11,6 @@ import (
 // Store names the functions of a dedup store. It is a [ByClaim], a [ByKey], a [Marker] or an [Inbox], and each of these shows a literal
 // to copy. Return it from the function that you pass to [Database.Store], [InMemory] or [OnServer].
 //
-// The test has to know how a DONE message is forgotten, so set one of the fields Prune, TTL and Forever.
-//
 // manual/store-reference.md says what the kit tries, and which answers it accepts.
 type Store interface {
 	functions() (*storefuncs.Functions, error)
@@ -58,8 +56,7 @@ type ByClaim[C any] struct {
 	// Extend lets the claim last for [Call.Lease] from now on.
 	Extend func(ctx context.Context, c Call, claim C) error
 
-	// Done reports whether a Begin was refused because the message is DONE. Otherwise another worker holds it. With Done, ErrBusy
-	// or ErrDone, the kit checks that the store tells the two apart.
+	// Done reports whether a Begin was refused because the message is DONE. Otherwise another worker holds it.
 	Done func(refused C) bool
 	// ErrBusy and ErrDone are the errors with which Begin refuses a message that another worker holds, and one that is DONE. If
 	// the store has one error for both, set both to it. If only one is set, a refusal without an error means the other.

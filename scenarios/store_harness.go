@@ -28,7 +28,6 @@ func (d Database[DB]) Retries(n int) Database[DB] {
 // Store returns a harness for a dedup store or an inbox on this database. open makes the store of one worker, and names its
 // functions.
 //
-// Store first makes a few calls, to find out which clock decides, which keys the store refuses, and other facts of the Contract.
 // If the functions cannot be tested, the harness returns that error when it is opened.
 func (d Database[DB]) Store(open func(DB) Store) Harness {
 	var server adapters.StoreServer
@@ -85,7 +84,6 @@ func InMemory(open func() Store) Harness {
 	return inMemory(open, nil)
 }
 
-// inMemory has one store for each namespace. Without clocks, the stores live in real time.
 func inMemory(open func() Store, clocks *Spaces[adapters.FakeClock]) Harness {
 	b := &harnessBuilder{open: func(Env) (*storefuncs.Functions, error) { return functionsOf(open) }}
 	if clocks != nil {
@@ -234,7 +232,6 @@ func (b *harnessBuilder) prefixIn(namespace string) string {
 	return ""
 }
 
-// observe opens the store in a namespace of its own, without a proxy.
 func (b *harnessBuilder) observe() (_ *storeprobe.Observed, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), storeprobe.ObserveTimeout)
 	namespace := namespaces.New(uint64(rand.Uint32()), 0)

@@ -15,8 +15,7 @@ import (
 )
 
 // Test tests the handler, consume loop, outbox relay or store that a harness opens. If the code violates an invariant, the test
-// fails with a small plan that can be replayed. It also fails if work is missing or a question is open. Such a result begins with
-// its cause, and says what to do.
+// fails with a small plan that can be replayed. It also fails if work is missing or a question is open.
 //
 // This is a whole test of a handler on Postgres. Watch tells the kit where the effect is:
 //
@@ -52,7 +51,7 @@ import (
 // After a failure the test may go on to look for further bugs. A terminal shows the first one meanwhile, and go test -failfast ends
 // the test there.
 //
-// Add -race to go test to find data races in your code, too. The verdict does not need it.
+// Add -race to go test to find data races in your code, too.
 //
 // With go test -json, each checked invariant is a subtest, such as TestOrders/NoLostEffect, and the test has these attributes:
 //   - effectonce.verdict: pass, violated, undecided or inconclusive

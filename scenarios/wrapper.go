@@ -14,8 +14,7 @@ import (
 //
 // A nil error acknowledges the message, so return an error while another call is still at work. The kit checks two things more than
 // for a handler:
-//   - Keys that stores confuse stay apart. The wrapper may refuse such a key with an error. If it folds keys on purpose, state
-//     their format with [IDs].
+//   - Keys that stores confuse stay apart. If the wrapper folds keys on purpose, state their format with [IDs].
 //   - Each call returns the result of work that has happened, compared as JSON. A call may return no result only if a plain
 //     duplicate gets none. So if your wrapper has no results, return nil. Once, the work returns an empty result. The wrapper
 //     may refuse that, but if it stores it, the work must not run again.

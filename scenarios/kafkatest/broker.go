@@ -40,7 +40,6 @@ const (
 // EnvBrokers is the setting that names a real cluster.
 const EnvBrokers = "EFFECTONCE_KAFKA_BROKERS"
 
-// source gives each plan of a test its broker.
 type source struct {
 	t     testing.TB
 	swept sync.Once
@@ -95,7 +94,6 @@ func (s *source) borrow(ctx context.Context, addresses []string) (*kafka.Broker,
 const newTopicGap = "a first write to a new topic that fails, because this broker creates a topic at once. " +
 	"Kafka first answers that the topic or its leader is unknown"
 
-// topics lists the topics of the plan. If the code under test has created one, the result names that gap.
 func (b *broker) topics(ctx context.Context) ([]string, error) {
 	topics, err := b.kafka.Topics(ctx)
 	isNew := func(topic string) bool { return topic != b.topic && !isInternal(topic) }

@@ -91,5 +91,4 @@ func (b *broker) copyOf(r kafka.Record, topic string, commits [][]int64) adapter
 	return e
 }
 
-// shown makes a name the same in each plan.
 func (b *broker) shown(name string) string { return strings.Replace(name, b.topic, b.shownTopic, 1) }

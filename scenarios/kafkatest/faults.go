@@ -104,7 +104,6 @@ func (b *broker) NeverDoes() []string {
 	return []string{"gaps in offsets, aborted records and a start at the newest offset, because no plan on Kafka has them"}
 }
 
-// FirstFetch shows where the loop begins in a group without a commit.
 func (c *client) FirstFetch() (offset int64, has bool) {
 	return c.connection.FirstFetch(c.broker.topic, 0)
 }

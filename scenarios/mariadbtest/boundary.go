@@ -18,14 +18,12 @@ import (
 // A MySQL session reaches every database that its user has rights on. So on an existing server the schema, the handler and the kit's
 // own writes run as a user whose rights end at the test's database.
 
-// login is the way into one test's database.
 type login struct {
 	*mysql.Config
 	account string // the user that the kit created, quoted; empty if this is the user of the DSN
 	retire  func() // nil unless this is the administrator of a private server; keeps that server from later tests
 }
 
-// newLogin falls back to the user of the DSN if the server refuses a new one.
 func (d *databases) newLogin(ctx context.Context, name string) (login, error) {
 	ofDSN := login{Config: d.config.Clone()}
 	ofDSN.DBName = name

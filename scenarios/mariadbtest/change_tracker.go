@@ -33,7 +33,6 @@ const (
 	listCascades = "SELECT %s, %s FROM information_schema.referential_constraints " +
 		"WHERE constraint_schema = %s AND (delete_rule <> 'RESTRICT' OR update_rule <> 'RESTRICT')"
 
-	// minTablesToTrack is the number of tables from which tracking is worth the two queries for the counts.
 	minTablesToTrack = 10
 )
 
@@ -62,7 +61,6 @@ func (d *databases) trackChanges(ctx context.Context, db *database, tables []tab
 	return tr, nil
 }
 
-// count returns nil if the server does not count.
 func (tr *changeTracker) count(ctx context.Context) map[string]string {
 	rows, err := queryText(ctx, tr.admin, fmt.Sprintf(listCounts, fmt.Sprintf(quotedName, "table_schema", "table_name")))
 	if err != nil || rows == nil {
@@ -105,7 +103,6 @@ func (tr *changeTracker) addWithChildren(changed map[string]bool, name string) {
 	}
 }
 
-// restore runs the scripts of the tables that have changed. Without a shortcut in the context it runs all of them.
 func (tr *changeTracker) restore(ctx context.Context, db *database, tables []table, scripts map[string]string) error {
 	if tr == nil {
 		return db.transact(ctx, joinScripts(tables, scripts, nil))
@@ -136,8 +133,6 @@ func joinScripts(tables []table, scripts map[string]string, only map[string]bool
 	return script.String()
 }
 
-// toAge returns the tables that need ageing. If the context has a shortcut, it leaves out an unchanged table whose times the code
-// does not read.
 func (tr *changeTracker) toAge(ctx context.Context, tables []table) []table {
 	if tr == nil {
 		return tables

@@ -16,7 +16,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/address"
 )
 
-// databases creates a database for each namespace.
 type databases struct {
 	config  *mysql.Config
 	addr    string  // for clients without TLS: that of the server, or of its tunnel
@@ -30,7 +29,6 @@ type databases struct {
 	byName map[string]*database
 }
 
-// database is the kit's own access to one namespace.
 type database struct {
 	*sql.DB
 	name       string      // holds the table of effects; on a private server the login may have another database
@@ -136,7 +134,6 @@ func (d *databases) create(ctx context.Context, name string) error {
 	return failed("create the table of effects", err)
 }
 
-// connect gives a database its login and the kit's connections. It returns the login for the schema.
 func (d *databases) connect(ctx context.Context, db *database) (schemaLogin login, err error) {
 	if d.private != nil {
 		db.login, err = d.privateLogin(ctx, db)

@@ -36,7 +36,6 @@ func isDenied(err error) bool {
 	return false
 }
 
-// syntaxError returns the server's message, which ends with a line number. It is empty for other errors.
 func syntaxError(err error) string {
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok && e.Number == parseError {
 		return e.Message

@@ -48,7 +48,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
-// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
 
 // Handler is short for [Database] and its method Handler.
@@ -70,9 +69,7 @@ func Database[DB *sql.DB | string | scenarios.Address](t testing.TB, schema stri
 //
 //	mariadbtest.FromFiles[*sql.DB](t, os.DirFS("../migrations")).Handler(open)
 //
-// It applies the *.sql files in the order of their numbers, without down files and Down sections. If the folder has none, it looks
-// below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, the
-// test is inconclusive.
+// It chooses and orders the files as pgtest.FromFiles does.
 //
 // Dumps and DELIMITER work. The database that a file uses is the test's. On an existing server, statements about users and rights
 // are left out.

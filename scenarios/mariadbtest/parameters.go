@@ -26,7 +26,6 @@ func WithParameters[DB *sql.DB | string](db scenarios.Database[DB], parameters s
 	return db
 }
 
-// parametersKey is for the context of one Connect, like [locationKey].
 type parametersKey struct{}
 
 func addParameters(alive context.Context, config *mysql.Config) (*mysql.Config, error) {

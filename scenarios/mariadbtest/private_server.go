@@ -146,8 +146,6 @@ func (d *databases) leavePrivateServer(ctx context.Context, db *database) error 
 	return err
 }
 
-// retireIfChanged retires the server if its settings, accounts or plugins differ from those at the first call. It returns the
-// settings.
 func (d *databases) retireIfChanged(ctx context.Context) (string, error) {
 	// The variables that are left out count the transactions, or differ after the server's first start.
 	settings, err := queryText(ctx, d.admin,
@@ -221,7 +219,6 @@ func (l login) isAboutOtherDatabase(s sqlscript.Statement) bool {
 	return name != "" && name != l.DBName && !isSystem(name)
 }
 
-// isLockedOutBy reports whether a statement about accounts may take the kit's login or its rights away.
 func (l login) isLockedOutBy(s sqlscript.Statement) bool {
 	if s.Begins("SET ROLE|DEFAULT") {
 		return false

@@ -150,7 +150,6 @@ func hideCapabilities(greeting packet) packet {
 	return greeting
 }
 
-// forward sends a query whose reply relay passes on.
 func (c *connection) forward(query string) error {
 	_, err := c.server.Write(queryPacket(query))
 	return err
@@ -213,7 +212,6 @@ func (c *connection) sendFile(before reply, request packet) error {
 	return io.ErrUnexpectedEOF
 }
 
-// answer passes a reply to the client, as a part of the answer to its query.
 func (c *connection) answer(r reply, moreFollow bool) error {
 	last := r.packets[len(r.packets)-1]
 	if moreFollow && r.err == nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
 func respell(query string) string {
 	if bound, err := sqlscript.Bind(sqlscript.MySQL, query, func() string { return "$1" }); err == nil {
 		return bound
@@ -84,7 +83,6 @@ func queryText(ctx context.Context, db *sql.DB, query string) ([][]string, error
 	return rows.Values, err
 }
 
-// queryRows returns the rows of all statements in the query, and the columns of the last one that has some.
 func queryRows(ctx context.Context, db *sql.DB, query string) (result adapters.Rows, err error) {
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {

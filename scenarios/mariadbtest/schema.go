@@ -87,7 +87,6 @@ func apply(ctx context.Context, conn *sql.Conn, l login, statements []sqlscript.
 	return err
 }
 
-// confine returns the statement with the test's database and user in place of the team's. It is empty if there is nothing to run.
 func confine(s sqlscript.Statement, database string) string {
 	switch {
 	case s.Begins("CREATE|ALTER DATABASE|SCHEMA", "CREATE OR REPLACE DATABASE|SCHEMA"):

@@ -6,8 +6,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// write runs a seed in one transaction. It has a connection of its own, because the kit's sessions fire no triggers and check
-// no foreign keys.
 func (d *databases) write(ctx context.Context, name, text, id string) error {
 	statements, err := sqlscript.SplitSeed(sqlscript.MySQL, text)
 	if err != nil {

@@ -44,7 +44,6 @@ func (d *databases) countRows(ctx context.Context, name string) (map[string]int,
 	return counts, failed("count the rows", err)
 }
 
-// ping opens a new connection, because an old one still answers when the server accepts no more.
 func (d *databases) ping(ctx context.Context, _ string) error {
 	db, err := openDB(d.config)
 	if err != nil {

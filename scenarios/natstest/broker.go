@@ -26,7 +26,6 @@ const (
 	consumerName = "orders-consumer"
 )
 
-// broker implements [adapters.Broker] with one stream and one durable consumer, which the team's loop creates.
 type broker struct {
 	nats             *nats.Server
 	stream, consumer string

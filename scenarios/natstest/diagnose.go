@@ -47,7 +47,6 @@ func (c *client) Received() string {
 	return ""
 }
 
-// diagnoseConsumer says why a consumer does not get the messages of the stream; empty: it gets them, or there are none yet.
 func (b *broker) diagnoseConsumer(c *jetstream.ConsumerInfo, stream *jetstream.StreamInfo) string {
 	policy := c.Config.DeliverPolicy
 	hasOlderMessages := stream.State.Msgs > 0 && stream.State.FirstTime.Before(c.Created)

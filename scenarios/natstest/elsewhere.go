@@ -105,7 +105,6 @@ func nameOf(readers []*jetstream.ConsumerInfo) string {
 	return strings.Join(slices.Compact(filters), " ")
 }
 
-// shown makes a name the same in each plan.
 func (b *broker) shown(name string) string { return strings.ReplaceAll(name, b.stream, b.shownStream) }
 
 func consumersOf(ctx context.Context, stream jetstream.Stream) (all []*jetstream.ConsumerInfo) {

@@ -32,7 +32,6 @@ func words() deliverylog.BrokerWords {
 	}
 }
 
-// OnRequest lets decide break each request, except an ack for the loop's own consumer. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	b := c.broker
 	c.Connection.OnRequest(func(name string, hasReply bool) (bool, bool) {

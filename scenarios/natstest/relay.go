@@ -13,8 +13,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 )
 
-// Relay returns a harness for an outbox relay between a database and NATS JetStream. write writes one event in a transaction, as your
-// service does. run is one instance of the relay, and runs until its context ends. An event is published once a stream holds it.
+// Relay returns a harness for an outbox relay between a database and NATS JetStream. write commits one event, and run is one
+// instance of the relay. An event is published once a stream holds it.
 func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx context.Context, env Env, db DB, e scenarios.Event) error,
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {

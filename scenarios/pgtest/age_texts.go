@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 )
 
-// ageTexts rewrites the texts that hold a time, if the rules ask for that. It takes one round trip to read, and one to write.
 func (db *database) ageTexts(ctx context.Context, tables []table) error {
 	rules := ageing.RulesOf(ctx)
 	if rules.AgeText == nil {

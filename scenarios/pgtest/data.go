@@ -61,7 +61,6 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	return failed("age the data", db.writeDespitePublications(func() error { return db.age(ctx, updates, by) }))
 }
 
-// age uses the undo log if it can. Otherwise it ages every table as a whole, without logging that.
 func (db *database) age(ctx context.Context, updates []update, by time.Duration) error {
 	log := db.log.Load()
 	if log.age(ctx, updates, by) {

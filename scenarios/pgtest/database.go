@@ -32,7 +32,6 @@ type databases struct {
 	guards map[string]context.CancelFunc
 }
 
-// database is the kit's own access to one namespace.
 type database struct {
 	*pgxpool.Pool
 	tables   atomic.Pointer[[]table] // as of the last save
@@ -159,7 +158,6 @@ func (d *databases) open(ctx context.Context, name string) (*database, error) {
 	return d.byName[name], nil
 }
 
-// disconnect closes the kit's connections. The next call opens new ones.
 func (d *databases) disconnect() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

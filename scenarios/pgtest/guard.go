@@ -36,7 +36,6 @@ func (g *guard) apply(ctx context.Context, migrations schema) error {
 	return err
 }
 
-// session is one connection of the migrations.
 type session struct {
 	*guard
 	conn           *pgconn.PgConn
@@ -246,8 +245,6 @@ func (s *session) finish(ctx context.Context) error {
 	return s.commit(ctx)
 }
 
-// refuseOrRetire handles a suspect that reaches beyond the test's database. On an existing server it refuses the statement. On a
-// private server it allows the statement, and keeps the server from later tests.
 func (s *session) refuseOrRetire(how string) error {
 	if s.retire != nil {
 		s.retire()
@@ -295,7 +292,6 @@ func (s *session) close(ctx context.Context) {
 	_ = s.conn.Close(ctx)
 }
 
-// queryText returns the rows of all statements. NULL is empty.
 func queryText(ctx context.Context, conn *pgconn.PgConn, query string) (rows [][]string, err error) {
 	results, err := conn.Exec(ctx, query).ReadAll()
 	for _, result := range results {

@@ -33,17 +33,15 @@
 //
 //   - A change to an existing role, database or tablespace is refused, also in a DO block, function or procedure. COMMIT in
 //     such a body does nothing, and ROLLBACK there is refused.
-//   - Tests share the roles that their migrations create, and may grant them to and from existing roles. The last test drops
-//     them.
-//   - A change to such a role is committed at once, so that other tests need not wait. They do wait if the transaction has a
-//     savepoint, temporary table, cursor, deferred constraint or ROLLBACK.
+//   - Tests share the roles that their migrations create, and may grant them to and from existing roles. The last test drops them.
+//     A change to such a role is committed at once, so that other tests need not wait.
 //   - The kit does not check the handler, the tables of another database that a tool connects to, or what no transaction
 //     undoes, such as dblink and replication slots.
 //
 // # A large database
 //
-// To restore a large database quickly, the kit adds the trigger effectonce_undo to each table if it is a superuser. Your code
-// can see that trigger in the catalog. 600 rows or 30 empty tables count as large.
+// To restore a large database quickly, the kit adds the trigger effectonce_undo to each table if it is a superuser. Your code can
+// see that trigger in the catalog.
 package pgtest
 
 import (
@@ -92,8 +90,7 @@ func Database[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing
 // below, so an embed.FS works as it is. They may have 256 MiB together. If it skips a numbered file, such as a migration in Go, the
 // test is inconclusive.
 //
-// Dumps of pg_dump work. The database that a file creates, connects to or alters is the test's. A role that a file needs is created, and
-// dropped after the last test that uses it.
+// Dumps of pg_dump work. A role that a file needs is created.
 //
 // FromFiles knows the conventions of goose, golang-migrate, dbmate, sql-migrate, tern, node-pg-migrate, Atlas and Flyway:
 //

@@ -69,8 +69,6 @@ func (s *session) hasUpdated(ctx context.Context, role string) (bool, error) {
 	}
 }
 
-// isRoleOutOfReach reports whether ALTER ROLE failed because the user may not alter the role, or because another client has just
-// dropped or altered it.
 func isRoleOutOfReach(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

@@ -20,7 +20,6 @@ import (
 const libpqQuestion = "this test links lib/pq, but its *sql.DB ran on pgx, so code that looks for a *pq.Error took other paths " +
 	"than in production. Name your service's driver with pgtest.WithDriver(db, pq.NewConnector) or pgtest.WithPgx(db)"
 
-// libpqNotice is called for each *sql.DB on the default driver.
 type libpqNotice func(context.Context)
 
 // newLibpqNotice also writes to the test's log, because the driver may explain a violation or an error, and those show no question.
@@ -57,7 +56,6 @@ func setDialer(connector driver.Connector, dial pqDialer) bool {
 	return true
 }
 
-// pqDialer implements pq.Dialer and pq.DialerContext.
 type pqDialer callsite.Dial
 
 func (dial pqDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {

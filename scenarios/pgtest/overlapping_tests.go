@@ -14,7 +14,6 @@ import (
 
 // Tests that migrate at the same time may create and alter the same role.
 
-// repeatAfterRace sends a statement after a savepoint, and again if it lost a race for a role with another test.
 func (s *session) repeatAfterRace(ctx context.Context, send func() error) error {
 	savepoint := "SAVEPOINT effectonce_statement"
 	sawDuplicate := false

@@ -11,7 +11,6 @@ import (
 // truncateEvery is the number of restores after which TRUNCATE removes the dead rows. VACUUM would also change the query plans.
 const truncateEvery = 200
 
-// savedTable is a table with its rows, as the text of an array.
 type savedTable struct {
 	table
 	rows  string
@@ -82,7 +81,6 @@ func (t table) saveStatement() string {
 		strings.Join(times, ", "), t.Name)
 }
 
-// refill queues the statements that bring these tables back, with their rows in the saved order.
 func refill(batch *pgx.Batch, tables []savedTable, truncates bool) {
 	var names, deletes, inserts, rows []string
 	for _, t := range tables {

@@ -68,7 +68,6 @@ func (s *session) applyFile(ctx context.Context, f sqlscript.File) error {
 	return nil
 }
 
-// lineOf returns the line of the statement, from 0, at which the server found the error.
 func lineOf(err error, statement string) int {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
@@ -123,7 +122,6 @@ func (s *session) dropRole(ctx context.Context, st sqlscript.Statement, send sen
 	return err
 }
 
-// commitAndGoOn commits, and begins a new transaction in which the file's SET LOCAL still applies.
 func (s *session) commitAndGoOn(ctx context.Context) error {
 	restore, err := s.saveSettings(ctx)
 	if err != nil {
@@ -136,7 +134,6 @@ func (s *session) commitAndGoOn(ctx context.Context) error {
 	return s.exec(ctx, begin+";"+restore)
 }
 
-// confine returns the statement with the test's database in place of the team's. It is empty if there is nothing to run.
 func confine(s sqlscript.Statement, database string) (string, error) {
 	altersRole := s.Begins("ALTER ROLE|USER|GROUP") && !s.At(2).Is("MAPPING")
 	nameAt := s.After("ALTER|ON|IN DATABASE")

@@ -49,14 +49,12 @@ func sharedCatalogs() []catalog {
 	}
 }
 
-// query returns a SELECT of each row's digest, description, roles and catalog, and of whether the row is vital.
 func (c catalog) query() string {
 	const text = `SELECT encode(sha256(convert_to('%s' || (%s)::text, 'UTF8')), 'hex'), %s, concat_ws(',', %s), '%[1]s', %[5]t ` +
 		`FROM pg_catalog.%[1]s t, test WHERE %[6]s`
 	return fmt.Sprintf(text, c.name, cmp.Or(c.content, "to_jsonb(t)"), c.what, cmp.Or(c.roles, "NULL"), c.vital, cmp.Or(c.where, "true"))
 }
 
-// catalogNames returns a FROM clause with the columns name and catalog. catalog is NULL if the server lacks that one.
 func catalogNames() string {
 	var names []string
 	for _, c := range sharedCatalogs() {

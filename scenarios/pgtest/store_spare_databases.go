@@ -69,7 +69,6 @@ func (s *spares) take(ctx context.Context, namespace string) (err error) {
 	return nil
 }
 
-// remember saves a new database as the schema has left it, if the server's rights allow that.
 func (d *databases) remember(ctx context.Context, name string) *spare {
 	db := &spare{name: name}
 	pool, err := d.open(ctx, name)

@@ -16,7 +16,6 @@ import (
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
-// listen starts the proxy for a migration tool, and returns the configuration that leads through it. The server checks the login.
 func (g *guard) listen() (*pgx.ConnConfig, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

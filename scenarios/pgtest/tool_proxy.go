@@ -232,7 +232,6 @@ func (t *toolConn) runAndReply(ctx context.Context, st sqlscript.Statement, atte
 	return err
 }
 
-// exchange sends a request, and returns the replies without ParseComplete, the error and ReadyForQuery.
 func (t *toolConn) exchange(ctx context.Context, request message, isExtended bool) (replies []byte, failure error) {
 	var sync message
 	if isExtended {

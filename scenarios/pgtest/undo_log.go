@@ -40,7 +40,6 @@ ALTER TABLE ONLY %[1]s ENABLE ALWAYS TRIGGER effectonce_undo;`
 	isSavedAndGone = `gone IS NOT NULL AND (place::text, born::text) NOT IN (SELECT place::text, born::text FROM effectonce.undo WHERE gone IS NULL AND source = %d)`
 	readWritten = `SELECT source, bool_or(NOT came), count(*) FROM
 		(SELECT source, bool_or(gone IS NULL) AS came FROM effectonce.undo GROUP BY source, place::text, born::text) versions GROUP BY source ORDER BY source`
-	// isNew matches the rows of a table that were written since the last restore.
 	isNew = `ctid = ANY (ARRAY(SELECT place FROM effectonce.undo WHERE gone IS NULL AND source = %d))`
 )
 
@@ -266,7 +265,6 @@ func (l *undoLog) age(ctx context.Context, updates []update, by time.Duration) (
 	return err == nil
 }
 
-// needsAgeing reports whether the saved rows hold a time that the code may read. Without a shortcut, every time counts as read.
 func (t savedTable) needsAgeing(shortcut *ageing.Shortcut) bool {
 	return slices.ContainsFunc(t.times, func(name string) bool {
 		return shortcut == nil || t.Indirect || shortcut.Reads(ageing.ColumnOf(t.Name, name))

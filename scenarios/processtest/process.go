@@ -1,16 +1,8 @@
 // Package processtest tests a service as it is deployed: each worker is a real process, in any language. A crash is SIGKILL, and a
 // shutdown is SIGTERM.
 //
-//	db := pgtest.Database[string](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
-//	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {
-//		app := processtest.Serve(alive, func(port string) processtest.Command {
-//			return processtest.Command{Args: []string{"python3", "app.py"}, Env: []string{"DATABASE_URL=" + dsn, "PORT=" + port}}
-//		})
-//		return scenarios.Webhook(app, func(m scenarios.Message) *http.Request { return httptest.NewRequest("POST", "/paid?id="+m.ID, nil) })
-//	}))
-//
-// [Run] is for a process that consumes a broker or relays an outbox, and [Start] for one that works on jobs. The kit kills
-// the process group of a command, and on Linux all of its descendants. The package needs a Unix.
+// scenarios/manual/process.md has a whole test. [Serve] is for an HTTP server, [Run] for a consumer or a relay, and [Start] for a
+// job worker. The kit kills the process group of a command, and on Linux all of its descendants. The package needs a Unix.
 //
 // # Limits
 //
@@ -41,7 +33,7 @@ import (
 
 // Command starts one process. No shell reads it.
 type Command struct {
-	// Args are the program and its arguments. Build the program before the test: the kit starts it many times.
+	// Args are the program and its arguments.
 	Args []string
 	// Env has entries of the form NAME=value. Of the test's own variables, the process gets only PATH, HOME, TMPDIR, LANG, LC_ALL and TZ.
 	// For Python, sslmode=disable moves from the URL of pgtest to PGSSLMODE, because SQLAlchemy with asyncpg refuses it there.

@@ -47,7 +47,6 @@ func (c Command) runsPython() bool {
 	return python.MatchString(strings.Join(c.Args, " ")) || python.MatchString(c.script())
 }
 
-// script returns the start of the program; nothing if it is binary or missing.
 func (c Command) script() string {
 	const maxBytes = 8 << 10
 	path := c.Args[0]

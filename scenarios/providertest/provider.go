@@ -46,7 +46,6 @@ type Provider struct {
 	_       struct{}
 }
 
-// service is a provider with an identity.
 type service struct {
 	Provider
 	observed observe.Provider

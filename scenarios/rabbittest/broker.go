@@ -119,7 +119,7 @@ func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
 	return []adapters.Progress{p}, err
 }
 
-// Elsewhere implements [adapters.Broker]. It includes the retries that have come back to the loop's own queue.
+// Elsewhere includes the retries that have come back to the loop's own queue.
 func (b *broker) Elsewhere(ctx context.Context) (found []adapters.Elsewhere, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
@@ -161,10 +161,10 @@ func (b *broker) copyOf(m rabbit.Message) adapters.Elsewhere {
 
 func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLimit() }
 
-// Rewind implements [adapters.Broker]. It is not supported, because an acknowledged message is gone.
+// Rewind is not supported, because an acknowledged message is gone.
 func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
 
-// Disturb implements [adapters.Broker]. It is not supported, because each fault of this broker hits only one instance.
+// Disturb is not supported, because each fault of this broker hits only one instance.
 func (b *broker) Disturb(context.Context, adapters.Disturbance, int) error {
 	return adapters.ErrNotSupported
 }
@@ -254,7 +254,6 @@ func (c *client) OnGiveBack(tell func(offset int64)) {
 	})
 }
 
-// SharesPartition reports whether two consumers can have messages of the queue at once.
 func (c *client) SharesPartition() bool { return !c.space.IsSerial(c.queue) }
 
 func (c *client) Seen() string {

@@ -58,7 +58,6 @@ func atNextPublish(refuse bool, loseAck func()) injection {
 	}
 }
 
-// OnRequest lets decide break each request, except an ack for the loop's own queue. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	c.Connection.OnRequest(func(name string, hasReply bool) (bool, bool) {
 		if name == "ack for "+c.queue {

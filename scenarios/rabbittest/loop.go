@@ -30,10 +30,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
-// server serves all tests of the process. It ends with the process, even if that is killed.
 var server = rabbitserver.Share()
 
-// existingServer is the kind of a server that EFFECTONCE_RABBITMQ_URL names.
 const existingServer = "dsn"
 
 // Env is what one instance gets from the kit.

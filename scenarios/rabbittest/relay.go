@@ -11,9 +11,9 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
-// Relay returns a harness for an outbox relay between a database and RabbitMQ. write writes one event in a transaction, as your
-// service does. run is one instance of the relay, and runs until its context ends. An event is published once it reaches a queue.
-// If your consumers declare the queues, declare one with the option [Declare].
+// Relay returns a harness for an outbox relay between a database and RabbitMQ. write commits one event, and run is one instance of
+// the relay. An event is published once it reaches a queue. If your consumers declare the queues, declare one with the option
+// [Declare].
 func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx context.Context, env Env, db DB, e scenarios.Event) error,
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {

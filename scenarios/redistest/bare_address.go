@@ -38,7 +38,6 @@ func listenBare(alive context.Context, o *redis.Options, collisions *keyCollisio
 	return l.Addr().String(), nil
 }
 
-// relay reports every error by closing the connection.
 func relay(alive context.Context, client net.Conn, o *redis.Options, collisions *keyCollisions) {
 	defer client.Close()
 	upstream, err := new(net.Dialer).DialContext(alive, "tcp", o.Addr)

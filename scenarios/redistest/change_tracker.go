@@ -24,7 +24,6 @@ type changeTracker struct {
 	names map[string]bool // nil: unknown
 }
 
-// minKeysToTrack is the number of saved keys from which tracking is worth its connection.
 const minKeysToTrack = 100
 
 func (k keys) trackChanges(ctx context.Context, saved []string) *changeTracker {
@@ -65,7 +64,6 @@ func newTrackingClient(o *redis.Options) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: o.Addr, Username: o.Username, Password: o.Password, Protocol: 2, OnConnect: startTracking})
 }
 
-// list returns the keys that have changed, or may change with time.
 func (t *changeTracker) list(ctx context.Context) (names []string, isKnown bool) {
 	if t == nil {
 		return nil, false
@@ -124,8 +122,6 @@ func (t *changeTracker) close() {
 	_ = t.client.Close()
 }
 
-// restoreChanged is [keys.restore] for the keys that may have changed. It does nothing if the tracker does not know them.
-// saved has the entry of saveScript for each key.
 func (k keys) restoreChanged(ctx context.Context, t *changeTracker, saved map[string][]string) (isKnown bool, err error) {
 	k.only, isKnown = t.list(ctx)
 	if !isKnown {

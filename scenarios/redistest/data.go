@@ -25,7 +25,6 @@ type keys struct {
 	only       []string
 }
 
-// onKeys runs a script that finds the test's keys in its variable keys.
 func (k keys) onKeys(ctx context.Context, script string, arguments ...any) *redis.Cmd {
 	if k.isGuarded {
 		return k.Client.Eval(ctx, guardedKeys+script, nil, arguments...)

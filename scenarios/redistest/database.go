@@ -39,7 +39,6 @@ type databases struct {
 	logLines []string // for the test's log
 }
 
-// database is the kit's own access to one namespace.
 type database struct {
 	keys
 	tenant
@@ -169,7 +168,6 @@ func (d *databases) find(name string) (db *database, neighbours int) {
 	return db, neighbours
 }
 
-// borrowed returns the database of a namespace, unless the namespace shares it with other keys.
 func (d *databases) borrowed(name string) (*database, error) {
 	if db, _ := d.find(name); db != nil && !db.shared {
 		return db, nil

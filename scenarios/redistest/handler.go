@@ -27,7 +27,6 @@
 //	}
 //
 // If your code selects a logical database by itself, the kit ages and restores that one, too, unless another test is using it.
-// A loop's plans that need their own data then run one at a time.
 //
 // # On an existing server
 //
@@ -38,11 +37,10 @@
 //   - PUBLISH reaches real subscribers, and a library of FUNCTION LOAD stays. Of a function, the guard sees only the keys that
 //     FCALL declares.
 //   - EVALSHA works only for a script whose text your client has sent. Drivers send it after NOSCRIPT.
-//   - During the test, the guard compares only the size of a collection with more than 256 entries; of a stream, also the last
-//     entry and the groups. It misses a change that comes while your code writes the same key.
-//   - A key of a killed run stays if a write or a blocking read of it was under way, if its fields expire, if it has more than
-//     5,000 entries, or if another client has changed it. A read, or a write of the same value, keeps it too, unless that came
-//     within three seconds of the kill, the value is a number below 10,000, or the server evicts by LFU.
+//   - During the test, the guard compares a collection of more than 256 entries mainly by its size. It misses a change that comes
+//     while your code writes the same key.
+//   - A key of a killed run stays if the next run cannot prove that no other client has used it. It also stays if its fields
+//     expire, or if it has more than 5,000 entries.
 //   - If the URL's user may not run scripts or write effectonce:*, the ledger is in memory and needs COMMAND. It protects the
 //     keys that commands name, but notices no other program, and a killed run's keys stay.
 //
@@ -70,7 +68,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = redisserver.Pool()
 
 // Handler is short for [Database] and its method Handler.

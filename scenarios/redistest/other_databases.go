@@ -22,7 +22,6 @@ type tenantRegistry struct {
 	tenants    []*tenant
 }
 
-// tenant is what one namespace uses of its server.
 type tenant struct {
 	registry     *tenantRegistry
 	addr         string
@@ -97,7 +96,6 @@ func (o *otherDatabase) takeSnapshot(ctx context.Context) (err error) {
 	return err
 }
 
-// forEachOther calls do for each other database that the namespace has to itself, and returns the numbers of the rest.
 func (t *tenant) forEachOther(do func(*otherDatabase) error) (shared []int, err error) {
 	t.registry.Lock()
 	defer t.registry.Unlock()

@@ -80,7 +80,6 @@ func cellsOf(reply any, levels int) (cells []string) {
 	return cells
 }
 
-// checkReadOnly returns an error if the command may write. It asks the server only once about a command that passes.
 func (d *databases) checkReadOnly(ctx context.Context, client *redis.Client, command string) error {
 	if _, known := d.readOnly.Load(command); known {
 		return nil

@@ -12,7 +12,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
 func respell(query string) string {
 	if bound, _, err := bind(query, ""); err == nil {
 		return bound

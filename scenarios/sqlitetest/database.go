@@ -5,10 +5,7 @@
 //	}))
 //
 // The kit puts the statements of two workers in each order, fails statements and commits with SQLITE_FULL and SQLITE_BUSY, crashes
-// workers, and ages the data. A full disk undoes one statement in some plans, and the whole transaction in others. A file has no
-// network, so no request is lost.
-//
-// If your driver can commit a statement and still return the context's error, plans have that, too.
+// workers, and ages the data. A file has no network, so no request is lost.
 //
 // Your code has to use the pool that it gets. The kit waits for locks in place of SQLite's busy handler, for as long as your
 // busy_timeout says. It reads the rows of a query at once, and sql.Conn.Raw does not reach the driver's connection.

@@ -191,7 +191,6 @@ func (all *files) effects(ctx context.Context, namespace string) (effects []mode
 	return effects, err
 }
 
-// isOwnTable selects the store's tables among the rows t of sqlite_master.
 const isOwnTable = `t.type = 'table' AND t.rootpage > 0 AND t.name NOT GLOB 'sqlite_*' AND t.name <> '` + effectsTable + `'`
 
 func (all *files) countRows(ctx context.Context, namespace string) (map[string]int, error) {

@@ -13,7 +13,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 )
 
-// readSchema tries the schema once, and finds the pragmas that stay with the connection on which it runs.
 func (all *files) readSchema(ctx context.Context, text string) error {
 	const mostMiB = 16 // the kit restores its rows after each plan, and a test of so many takes a minute
 	if len(text) > mostMiB<<20 {
@@ -52,7 +51,6 @@ func (all *files) readSchema(ctx context.Context, text string) error {
 	return nil
 }
 
-// connectionPragma returns the statement that gives a fresh connection what s has set, or "" if that needs none.
 func (all *files) connectionPragma(ctx context.Context, s sqlscript.Statement, used, fresh *sql.DB) string {
 	name, hasValue := sqlite.PragmaOf(s)
 	if !hasValue || strings.Contains(all.parameters, name) {
@@ -89,7 +87,6 @@ func (all *files) applySchema(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// schemaError names the line of the token that SQLite quotes. If that token occurs several times, it names the statement's first line.
 func schemaError(s sqlscript.Statement, err error) error {
 	quoted := slices.DeleteFunc(slices.Clone(s.Tokens), func(t sqlscript.Token) bool {
 		return !strings.Contains(err.Error(), `near "`+t.Text+`"`)
