@@ -10,11 +10,7 @@ import (
 // acknowledges the message. After an error the broker delivers it again.
 //
 // The kit reads the effects from your own data, see scenarios.Database.Watch. Or call [Message.ApplyTx] or [Message.Apply] where the
-// handler would book the payment or write the order:
-//
-//	func(ctx context.Context, m scenarios.Message) error {
-//		return inbox.Once(ctx, m.ID, func(tx *sql.Tx) error { return m.ApplyTx(ctx, tx) })
-//	}
+// handler would book the payment or write the order.
 type Handler func(ctx context.Context, m Message) error
 
 // Message is one delivery of a message to a [Handler].

@@ -1,6 +1,6 @@
 package adapters
 
-// Process says how to start a worker as a process of its own, so that a crash is a real kill -9.
+// Process says how to start a worker as a process of its own.
 //
 // The kit starts the same program again, with an environment variable that marks it as a worker. The worker process
 // runs the program up to the call of scenarios.Test or scenarios.Explore whose harness has the same Name. That call

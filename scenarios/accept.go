@@ -7,11 +7,7 @@ import (
 
 // Risk is a harm that a test can [Accept].
 //
-// The gate's flag -forbid-risk takes the name of a risk, or a cell that the risk excuses:
-//   - DoubledAfterExpiredLease forbids LateWorker and SilentLateComplete.
-//   - A cell such as StuckAfterStoreError forbids CrashBlocksMessage.
-//   - A cell such as DoubledAfterStoreError forbids CrashRepeatsEffect.
-//   - LostAfterCrashedWorker forbids QueueLosesJob.
+// The gate's flag -forbid-risk takes the name of a risk, or a cell that the risk excuses.
 type Risk = model.Risk
 
 // The risks. Package model says exactly what each one allows.
@@ -44,8 +40,8 @@ const (
 	Race          = model.Race
 )
 
-// QueueLosesJob is the risk of a queue in Redis that removes a job before it is done, as RQ, Celery and Sidekiq do. keys are those of the
-// queue, and a star stands for any text. [model.QueueLosesJob] says exactly what it allows.
+// QueueLosesJob is the risk of a queue in Redis that removes a job before it is done, as RQ, Celery and Sidekiq do.
+// [model.QueueLosesJob] says exactly what it allows.
 //
 // If your queue pops jobs inside a Lua script or a transaction, the failure does not print the option, because either may put
 // the job into a safe place. Write the option yourself.

@@ -25,9 +25,8 @@
 //
 // # When a test fails
 //
-// Test prints the steps that show what went wrong, and a command that repeats them. It also writes the failing plan to
-// testdata/effectonce in the folder of your package, and each later run begins with the plans there. It writes none in CI, with
-// EFFECTONCE_KEEP=0, for a known limit that the test can state, or if the plan did not fail again.
+// Test prints the steps that show what went wrong, and a command that repeats them. It also keeps the failing plan in
+// testdata/effectonce, for later runs. manual/failures.md explains both.
 //
 // To see whether a passing test would notice a bug, call [SelfCheck].
 //

@@ -119,7 +119,6 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 	return r, textfile.Shorten(withInertText(secrets.Mask(err)))
 }
 
-// tierOf is empty for a store, which has several tiers.
 func tierOf(h *Harness) plan.Tier {
 	switch {
 	case h.Loop != nil && h.Loop.OpenWriter != nil:

@@ -57,9 +57,8 @@ func Expect(watch string, rows ...string) Option {
 // DeferredWork says that the handler only stores a job, and that a worker which it has started does the work within this time if
 // nothing fails. The kit looks for the effect at the end of a plan. In the test of a handler, it also breaks each request of the job.
 //
-// After a fault, the kit ages the data by about 75 minutes, so the lease of a job must be shorter. If your queue elects a
-// leader, the leader's lease must end within 70 seconds. An external effect may repeat if a fault follows it, or if the job
-// outlasts its lease.
+// After a fault, the kit ages the data by about 75 minutes, so the lease of a job must be shorter. If your queue elects a leader,
+// the leader's lease must end within 70 seconds.
 func DeferredWork(within time.Duration) Option {
 	return func(c *config.Config) { c.SetTime("DeferredWork", within, &c.DeferredWork) }
 }

@@ -6,9 +6,8 @@ import (
 	"github.com/effectonce/effectonce/adapters/testrun"
 )
 
-// MustRun states that the test is never skipped: it fails instead. A missing server fails a test by default. After MustRun it
-// also does so under EFFECTONCE_REQUIRE=none, and so does a call of t.Skip. Call it first in the test. A skip in a subtest needs
-// a call in that subtest.
+// MustRun states that the test is never skipped: it fails instead. That holds for a missing server under EFFECTONCE_REQUIRE=none,
+// and for a call of t.Skip. Call it first in the test. A skip in a subtest needs a call in that subtest.
 //
 // With EFFECTONCE_OUT, the gate names the skipped test, also if the test has called t.Skip itself.
 func MustRun(t testing.TB) {

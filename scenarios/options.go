@@ -31,13 +31,12 @@ func Seed(seed uint64) Option {
 func Budget(d time.Duration) Option { return func(c *config.Config) { c.SetBudget("Budget", d) } }
 
 // Complete demands a complete pass also of a run that [Budget], [Plans], [Duration] or -short has sized. Any other test demands it
-// anyway. The run then tries all that the kit requires, so a busy machine checks what an idle one does. Only the deadline of go test
-// or of the context ends it early.
+// anyway. Only the deadline of go test or of the context ends it early.
 //
 // A shard and the replay of one plan stay green, because they do only a part of the work.
 //
-// A busy machine can hold a plan up until a real lease ends too early. The kit then tries the plan up to ten times, and waits up to
-// two minutes for a processor. If no try is in time, the pass is partial.
+// A busy machine can hold a plan up until a real lease ends too early. The kit can then try the plan up to ten times, and wait up
+// to two minutes for a processor. If no try is in time, the pass is usually partial.
 func Complete() Option { return func(c *config.Config) { c.DemandComplete(true) } }
 
 // AllowPartial lets a test pass although work is missing, or a question is open. Use it only if the failure names no other line.
@@ -110,9 +109,9 @@ const (
 
 // Workers selects how the workers of a store's concurrent plans run.
 //
-// With Workers(Processes) on Unix, a store's concurrent workers are copies of the test binary. A crash is then kill -9, and a stall
-// stops the process. This needs a shared server and Harness.Process, and is several times slower. A worker that crashes on its own
-// is reported, but is no violation.
+// With Workers(Processes) on Unix, they are copies of the test binary. A crash is then kill -9, and a stall stops the process. This
+// needs a shared server and Harness.Process, and is several times slower. A worker that crashes on its own is reported, but is no
+// violation.
 func Workers(kind WorkerKind) Option {
 	return func(c *config.Config) { c.SetWorkers("Workers", string(kind)) }
 }

@@ -14,8 +14,8 @@ type Call struct {
 	args storefuncs.Call
 }
 
-// Key identifies the message, for a store with one key. It joins Consumer and ID so that different messages have different keys:
-// with a colon, and with a backslash in front of each colon or backslash of the consumer.
+// Key identifies the message, for a store with one key. It joins Consumer and ID with a colon, and escapes the consumer, so that
+// different messages have different keys.
 func (c Call) Key() string {
 	return storefuncs.Call{Consumer: c.Consumer(), ID: c.ID()}.Key()
 }

@@ -203,7 +203,6 @@ func (b *harnessBuilder) harness() Harness {
 
 func (b *harnessBuilder) isInMemory() bool { return b.Upstream == "" }
 
-// clockOf returns nil for a store in real time.
 func (b *harnessBuilder) clockOf(namespace string) adapters.FakeClock {
 	if b.FakeClock == nil {
 		return nil

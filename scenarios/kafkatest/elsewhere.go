@@ -44,7 +44,6 @@ func (b *broker) Elsewhere(ctx context.Context) (copies []adapters.Elsewhere, er
 	return copies, nil
 }
 
-// topicsWithCopies lists the topics that may hold a copy of a message. The loop's own topic counts only if the loop has written to it.
 func (b *broker) topicsWithCopies(ctx context.Context) ([]string, error) {
 	topics, err := b.topics(ctx)
 	_, requeues := b.kafka.Traffic(b.topic)

@@ -1,13 +1,5 @@
 // Package kafkatest tests a team's own Kafka consumer: the loop that reads messages, handles them and commits offsets. It runs
-// the loop unchanged, in several instances, on a broker in the test's process:
-//
-//	func TestOrdersConsumer(t *testing.T) {
-//		scenarios.Test(t, kafkatest.Loop(t, func(ctx context.Context, env kafkatest.Env) error {
-//			r := kafka.NewReader(kafka.ReaderConfig{Brokers: env.Brokers, Topic: env.Topic, GroupID: env.Group})
-//			defer r.Close()
-//			return orders.Consume(ctx, r, env.Apply)
-//		}))
-//	}
+// the loop unchanged, in several instances, on a broker in the test's process. scenarios/manual/loop.md has a whole test.
 //
 // # On an existing cluster
 //
@@ -54,8 +46,7 @@ func (e Env) PutAside(value []byte) { e.message(value).PutAside() }
 // Option changes how the loop is tested.
 type Option func(*adapters.Loop)
 
-// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount.
-// If the body does not depend on the id, the key or a header must.
+// Body gives the messages your own format. If the body does not depend on the id, the key or a header must.
 func Body(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Body = of } }
 
 // Key gives the messages your own keys. The kit still chooses the partition.

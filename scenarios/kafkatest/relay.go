@@ -11,8 +11,8 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
-// Relay returns a harness for an outbox relay between a database and Kafka. write writes one event in a transaction, as your
-// service does. run is one instance of the relay, and runs until its context ends. env.Topic has three partitions.
+// Relay returns a harness for an outbox relay between a database and Kafka. write commits one event, and run is one instance of the
+// relay. env.Topic has three partitions.
 func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx context.Context, env Env, db DB, e scenarios.Event) error,
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {

@@ -17,7 +17,6 @@ import (
 // DEFINER. So a proxy lends it to the test's user for the one statement that the server has refused. The rights on databases stay
 // as they are, and the body later runs without SUPER.
 
-// allowTriggers returns the login for the schema and the kit. The login leads through the proxy if the server needs that.
 func (d *databases) allowTriggers(ctx context.Context, db *database) (login, error) {
 	l := db.login
 	if l.account == "" {
@@ -57,7 +56,6 @@ func isAboutTriggerOrFunction(s sqlscript.Statement) bool {
 	return s.Begins("CREATE|ALTER|DROP") && s.Has("TRIGGER|FUNCTION")
 }
 
-// runScript answers a query. If a statement may need SUPER, the server gets the statements one by one.
 func (d *databases) runScript(ctx context.Context, c *connection, account, query string) error {
 	statements, _ := sqlscript.SplitQuery(sqlscript.MySQL, query, true) // the server names what is wrong
 	if !slices.ContainsFunc(statements, isAboutTriggerOrFunction) {
@@ -67,7 +65,6 @@ func (d *databases) runScript(ctx context.Context, c *connection, account, query
 		s := statements[0]
 		statements = statements[1:]
 		r, err := c.ask(s.Text)
-		// Only the server knows where the body of a routine ends. While it misses the end, the next piece is added.
 		for err == nil && endsTooEarly(r.err) && len(statements) > 0 {
 			next := statements[0]
 			statements = statements[1:]
@@ -93,7 +90,6 @@ func (d *databases) runScript(ctx context.Context, c *connection, account, query
 	return nil
 }
 
-// askWithSuper sends a statement under a temporary role that has SUPER. If the DSN's user cannot grant SUPER, it returns refusal.
 func (d *databases) askWithSuper(ctx context.Context, c *connection, account, statement string, refusal reply) (r reply, err error) {
 	role := quote(namespaces.OfThisProcess() + strings.ToLower(rand.Text()[:8]))
 	if _, err := d.admin.ExecContext(ctx, "CREATE ROLE "+role); err != nil {

@@ -87,7 +87,6 @@ func refuseForeignNames(statements []sqlscript.Statement, databases []string) er
 	return nil
 }
 
-// namesDatabase also reads strings as SQL if the script has dynamic statements.
 func namesDatabase(s sqlscript.Statement, databases []string, dynamic bool) bool {
 	if s.Has("CREATE|REPLACE|ALTER|DROP DATABASE|SCHEMA") {
 		return true

@@ -31,7 +31,6 @@ ORDER BY CAST(table_name AS BINARY), ordinal_position`
 
 func literal(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }
 
-// readTables lists the tables of a test, and makes their triggers ignore the kit.
 func (d *databases) readTables(ctx context.Context, db *database) (tables []table, err error) {
 	databases, err := d.databasesOf(ctx, db)
 	if err != nil {

@@ -72,8 +72,6 @@ func (d *databases) age(ctx context.Context, name string, by time.Duration) erro
 	return failed("age the data", db.transact(ctx, updates.String()))
 }
 
-// table returns the rows of a table. It also refreshes db.tables, so that ageing reaches a table that the code has created since
-// the data was saved.
 func (d *databases) table(ctx context.Context, namespace, name string) (adapters.Rows, error) {
 	db, err := d.open(namespace)
 	if err != nil {

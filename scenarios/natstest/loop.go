@@ -1,16 +1,5 @@
 // Package natstest tests a team's own consumer of NATS JetStream: the loop that reads messages, handles and acknowledges them. It
-// runs the loop unchanged, in several instances, on a NATS server in the test's process:
-//
-//	func TestOrdersConsumer(t *testing.T) {
-//		scenarios.Test(t, natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
-//			nc, err := nats.Connect(env.URL)
-//			if err != nil {
-//				return err
-//			}
-//			defer nc.Close()
-//			return orders.Consume(ctx, nc, env.Stream, env.Consumer, env.Apply)
-//		}))
-//	}
+// runs the loop unchanged, in several instances, on a NATS server in the test's process. scenarios/manual/loop.md shows how.
 //
 // The loop creates its own durable consumer, with the settings of production. AckWait costs no time, because the kit lets it run
 // out at once.
@@ -50,8 +39,7 @@ func (e Env) PutAside(data []byte) { e.message(data).PutAside() }
 // Option changes how the loop is tested.
 type Option func(*adapters.Loop)
 
-// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount.
-// If the body does not depend on the id, the subject or a header must.
+// Body gives the messages your own format. If the body does not depend on the id, the subject or a header must.
 func Body(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Body = of } }
 
 // Subject gives the messages your own subjects. The stream must take them.

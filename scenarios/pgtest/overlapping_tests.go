@@ -37,7 +37,6 @@ func (s *session) repeatAfterRace(ctx context.Context, send func() error) error 
 	}
 }
 
-// lostRace reports whether the statement waited for another transaction that then committed the same row of a shared catalog.
 func lostRace(e *pgconn.PgError) bool {
 	isShared := slices.ContainsFunc(sharedCatalogs(), func(c catalog) bool { return c.name == e.TableName })
 	if e.Code == uniqueViolation && e.SchemaName == "pg_catalog" && isShared {

@@ -38,6 +38,7 @@ ALTER TABLE ONLY %[1]s ENABLE ALWAYS TRIGGER effectonce_undo;`
 	readFingerprint = `SELECT count(*), coalesce(sum(pg_relation_filenode(tgrelid)::bigint), 0)::bigint FROM pg_trigger WHERE tgname = 'effectonce_undo' AND tgenabled = 'A'`
 	// isSavedAndGone matches the entries of removed versions that the log has not seen come, which are saved rows.
 	isSavedAndGone = `gone IS NOT NULL AND (place::text, born::text) NOT IN (SELECT place::text, born::text FROM effectonce.undo WHERE gone IS NULL AND source = %d)`
+	// readWritten returns the fields of [writtenTable].
 	readWritten = `SELECT source, bool_or(NOT came), count(*) FROM
 		(SELECT source, bool_or(gone IS NULL) AS came FROM effectonce.undo GROUP BY source, place::text, born::text) versions GROUP BY source ORDER BY source`
 	isNew = `ctid = ANY (ARRAY(SELECT place FROM effectonce.undo WHERE gone IS NULL AND source = %d))`

@@ -4,18 +4,14 @@
 // scenarios/manual/process.md has a whole test. [Serve] is for an HTTP server, [Run] for a consumer or a relay, and [Start] for a
 // job worker. The kit kills the process group of a command, and on Linux all of its descendants. The package needs a Unix.
 //
-// # Limits
+// # Starts and stops
 //
 //   - A consumer has 5 seconds to start and a relay has 7, unless RecoversWithin is longer. Queries during the start meet no
 //     faults.
 //   - SIGTERM goes to the command, but not to its children. SIGKILL follows after 4 seconds.
 //   - If your service sends a query after its response, for example to an access log, the search may not finish. The test is
 //     then inconclusive.
-//   - Without prlimit, the kit cannot see which process has sent a request. If the handler and a job send the same command, a
-//     fault may hit the wrong one.
-//   - If a start takes more than 40 ms, a crash in the search or in a random plan kills nothing. The kit only cuts the process
-//     off from its servers, and reuses it in a later plan. Scenes with a crash, and all tests of consumers, use real kills. So
-//     does the run that confirms a violation.
+//   - If a start takes more than 40 ms, a crash in the search or in a random plan only cuts the process off from its servers.
 //
 // If the test ends with an error, it prints the last 25 lines of the process or the migration. A failure keeps the last 200
 // lines of each process in output.txt, with secrets masked.

@@ -1,12 +1,7 @@
 // Package providertest stands for an HTTP service that your code calls, such as a payment or mail provider. Its requests are
 // effects: the kit counts them, schedules them between database requests, fails them, and loses their responses.
 //
-//	mails := providertest.New(providertest.Provider{})
-//	both := scenarios.Both(redistest.Database(t), mails)
-//	scenarios.Test(t, both.Handler(func(on scenarios.Two[*redis.Client, providertest.Endpoint]) scenarios.Handler {
-//		mailer := shop.NewMailer(on.First, on.Second.URL)
-//		return func(ctx context.Context, m scenarios.Message) error { return mailer.Handle(ctx, m.ID) }
-//	}))
+// scenarios/manual/http.md has a whole test.
 package providertest
 
 import (

@@ -62,8 +62,8 @@ type settings struct {
 	edit          func(*amqp.Publishing)
 }
 
-// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount. The id is also the
-// MessageId. If the body does not depend on the id, a header must.
+// Body gives the messages your own format. The message's id is also the MessageId. If the body does not depend on the id, a header
+// must.
 func Body(of func(id string) []byte) Option { return func(s *settings) { s.loop.Body = of } }
 
 // Headers gives the messages your own headers.

@@ -11,20 +11,7 @@
 //		}))
 //	}
 //
-// The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
-//
-//	func TestMarks(t *testing.T) {
-//		const window = 24 * time.Hour
-//		risk := scenarios.Accept(scenarios.CrashBlocksMessage, "a lost notification is better than a second one")
-//		scenarios.Test(t, redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
-//			return scenarios.Marker{
-//				Mark: func(ctx context.Context, c scenarios.Call) (isNew bool, err error) {
-//					return client.SetNX(ctx, c.Key(), 1, window).Result()
-//				},
-//				TTL: window,
-//			}
-//		}), risk)
-//	}
+// The method Store tests a dedup store; see [scenarios.Store].
 //
 // If your code selects a logical database by itself, the kit ages and restores that one, too, unless another test is using it.
 //

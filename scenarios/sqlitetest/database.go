@@ -31,8 +31,8 @@ import (
 //
 // driver is the name under which your test has registered it, such as "sqlite3" or "sqlite". dsn is that of production. The kit
 // keeps its parameters, and never opens its path: each plan gets a new file in a temporary folder. schema runs in each of them. It
-// may be empty if the store makes its own tables. Its Down sections are skipped. Its pragmas for a connection, such as foreign_keys
-// = ON, reach each worker, unless the DSN sets them. Production needs them in the DSN.
+// may be empty if the store makes its own tables. Its Down sections are skipped. Its pragmas for a connection, such as
+// foreign_keys, reach each worker, unless the DSN sets them. Production needs them in the DSN.
 //
 // The result takes a Store, a Handler or a Service, with seeds and watches. It takes no loop and no relay.
 func Database(t testing.TB, driver, dsn, schema string) scenarios.Database[*sql.DB] {
