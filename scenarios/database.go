@@ -39,8 +39,8 @@ type Database[DB any] struct {
 	retries int
 }
 
-// Handler returns a harness for a message handler on this database. open makes the handler of one worker. It is called
-// several times, because each worker has connections of its own.
+// Handler returns a harness for a message handler on this database. open makes the handler of one worker, which has connections of
+// its own.
 func (d Database[DB]) Handler(open func(DB) Handler) Harness {
 	return d.Service(func(_ context.Context, db DB) Handler { return open(db) })
 }
@@ -92,7 +92,6 @@ func (d Database[DB]) harness() Harness {
 	return h
 }
 
-// open opens the connections of one worker.
 func (d Database[DB]) open(env Env) (DB, error) {
 	return d.Connect(env.Alive, env.Namespace, append([]string{env.Addr}, env.MoreAddrs...))
 }
@@ -136,7 +135,6 @@ func Both[A, B any](a Database[A], b Database[B]) Database[Two[A, B]] {
 	return both
 }
 
-// each calls the functions that are not nil.
 func each(all ...func(ctx context.Context, namespace string) error) func(ctx context.Context, namespace string) error {
 	return func(ctx context.Context, namespace string) (err error) {
 		for _, do := range all {

@@ -16,9 +16,6 @@ import (
 //
 // The result may be any rows. Whatever went wrong, it must equal the result after clean single deliveries of the same messages, in
 // some order. The kit restores the data before each plan.
-//
-// A watch ignores serials and generated ids. It misses a time that is wrong by up to 30 minutes. For a date, or a time without
-// seconds, that limit is 26 hours.
 func (d Database[DB]) Watch(name, query string) Database[DB] {
 	return d.withHook(adapters.Hook{Role: adapters.Watches, Name: name, Query: d.respelled(query), Open: d.queryHook(query)})
 }
@@ -75,7 +72,6 @@ func (d Database[DB]) respelled(query string) string {
 	return data.Respell(query)
 }
 
-// queryServer returns the first server that takes queries.
 func (d Database[DB]) queryServer() (adapters.Data, bool) {
 	for _, data := range d.Data {
 		if data.Query != nil {
@@ -98,7 +94,6 @@ func (d Database[DB]) queryHook(query string) openHook {
 	}
 }
 
-// funcHook connects to the servers directly, so no fault hits the function.
 func (d Database[DB]) funcHook(do func(context.Context, DB, Message) (adapters.Rows, error)) openHook {
 	return func(alive context.Context, namespace string) (hookFunc, error) {
 		db, err := d.Connect(alive, namespace, d.Upstreams)

@@ -64,7 +64,6 @@ func Explore(ctx context.Context, h Harness, opts ...Option) (checker.Report, er
 	return r, errors.Join(err, report.End(&r, h.Name, err, c, keepFailed))
 }
 
-// defaultName is for a harness without a name, where no test lends its own.
 func defaultName(h *Harness) string {
 	if tierOf(h) == "" {
 		return "store"
@@ -89,7 +88,6 @@ func targetOf(h *Harness) target.Target {
 	return target.Target{Harness: h}
 }
 
-// settings reads the options and the environment.
 func settings(opts []Option, short bool) (*config.Config, error) {
 	c, err := config.New(opts, short)
 	if err != nil {
@@ -98,7 +96,6 @@ func settings(opts []Option, short bool) (*config.Config, error) {
 	return c, c.Locate(testing.Testing())
 }
 
-// verify runs plans until enough happened or one fails, and reports.
 func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	ctx, meter := activity.New(zones.WithSessions(ctx))
 	if say := c.Progress; say != nil {
@@ -122,7 +119,6 @@ func verify(ctx context.Context, t target.Target, c *config.Config) (checker.Rep
 	return r, textfile.Shorten(withInertText(secrets.Mask(err)))
 }
 
-// tierOf is empty for a store, which has several tiers.
 func tierOf(h *Harness) plan.Tier {
 	switch {
 	case h.Loop != nil && h.Loop.OpenWriter != nil:
@@ -152,7 +148,6 @@ func hideSecrets(r *checker.Report) {
 	}
 }
 
-// keepViolation returns a violation that was found also if the run then ends with an error.
 func keepViolation(ctx context.Context, t target.Target, c *config.Config) (checker.Report, error) {
 	var found atomic.Pointer[checker.Report]
 	witness := interference.Of(ctx)
@@ -212,7 +207,6 @@ func runPlans(ctx context.Context, t target.Target, c *config.Config, found func
 	return r, err
 }
 
-// testOf returns the test of a handler, a loop or a relay. All three take the same way, which rig.Rig.Test shows from top to bottom.
 func testOf(ctx context.Context, h *Harness) playscenes.Test {
 	run := handlertest.Run
 	switch tierOf(h) {
@@ -277,12 +271,11 @@ func judgeFile(name string, harness *Harness) (checker.Report, error) {
 	return Judge(text, model.Contract{})
 }
 
-// DeliveryExperiment measures how many effects are lost or duplicated when 5 % of the acknowledgements are lost and 2 % of
-// the deliveries crash: for a consumer that acknowledges first, one without a dedup store, and one with the harness's
-// store. A broker delivers to concurrent workers; every loss and every crash is decided before.
+// DeliveryExperiment measures how many effects are lost or duplicated when 5 % of the acknowledgements are lost and 2 % of the
+// deliveries crash: for a consumer that acknowledges first, one without a dedup store, and one with the harness's store.
 //
-// Only the options Seed, Messages and Out apply. With Out, a new folder below it gets experiment.json, duplicates.svg, and
-// the plan and history of each unexpected row.
+// Only the options Seed, Messages and Out apply. With Out, a new folder below it gets experiment.json, duplicates.svg, and the plan
+// and history of each unexpected row.
 //
 // An error says that the harness or the settings are unusable, or that a file cannot be written. [Experiment.Wrong] lists
 // unexpected results. The contract's waivers do not apply.

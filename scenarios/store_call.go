@@ -14,8 +14,8 @@ type Call struct {
 	args storefuncs.Call
 }
 
-// Key identifies the message, for a store with one key. It joins Consumer and ID so that different messages have different keys:
-// with a colon, and with a backslash in front of each colon or backslash of the consumer.
+// Key identifies the message, for a store with one key. It joins Consumer and ID with a colon, and escapes the consumer, so that
+// different messages have different keys.
 func (c Call) Key() string {
 	return storefuncs.Call{Consumer: c.Consumer(), ID: c.ID()}.Key()
 }
@@ -89,9 +89,8 @@ func (c Call) Replay(result []byte) {
 
 // ApplyTx makes the message's effect in the store's transaction, in Inbox.Once or in a completion. See [Message.ApplyTx].
 //
-// Except in a completion by key, plans let it return an error, before or after its write, as a handler does. The transaction stays
-// usable. Hand that error to the store. If the store's callback cannot fail, drop the error: the pass then lists handler faults
-// as not checked.
+// Except in a completion by key, plans let it return an error, before or after its write. The transaction stays usable. Hand that
+// error to the store, or drop it if the store's callback cannot fail.
 func (c Call) ApplyTx(ctx context.Context, tx any) error { return c.effect().ApplyTx(ctx, tx) }
 
 // SQL is that effect as a statement, for a transaction that ApplyTx does not know.

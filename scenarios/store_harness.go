@@ -26,9 +26,8 @@ func (d Database[DB]) Retries(n int) Database[DB] {
 }
 
 // Store returns a harness for a dedup store or an inbox on this database. open makes the store of one worker, and names its
-// functions. It is called several times, because each worker has connections of its own.
+// functions.
 //
-// Store first makes a few calls, to find out which clock decides, which keys the store refuses, and other facts of the Contract.
 // If the functions cannot be tested, the harness returns that error when it is opened.
 func (d Database[DB]) Store(open func(DB) Store) Harness {
 	var server adapters.StoreServer
@@ -85,7 +84,6 @@ func InMemory(open func() Store) Harness {
 	return inMemory(open, nil)
 }
 
-// inMemory has one store for each namespace. Without clocks, the stores live in real time.
 func inMemory(open func() Store, clocks *Spaces[adapters.FakeClock]) Harness {
 	b := &harnessBuilder{open: func(Env) (*storefuncs.Functions, error) { return functionsOf(open) }}
 	if clocks != nil {
@@ -96,7 +94,6 @@ func inMemory(open func() Store, clocks *Spaces[adapters.FakeClock]) Harness {
 	return b.harness()
 }
 
-// shareStores gives all workers of a namespace one store, which ends with that namespace.
 func (b *harnessBuilder) shareStores() {
 	type openOnce = func() (*storefuncs.Functions, error)
 	var stores sync.Map // of openOnce, by namespace
@@ -126,7 +123,6 @@ func (b *harnessBuilder) shareStores() {
 	b.Drop = each(closeStore, b.Drop)
 }
 
-// unusable returns a harness that fails with err when it is opened.
 func unusable(err error) Harness {
 	return Harness{Open: func(context.Context, Env) (model.Store, error) { return nil, err }}
 }
@@ -150,7 +146,6 @@ func functionsOf(open func() Store) (_ *storefuncs.Functions, err error) {
 	return f, nil
 }
 
-// harnessBuilder completes a harness for the functions of a store. Its fields come from [Database] and [adapters.StoreServer].
 type harnessBuilder struct {
 	Harness
 	open      func(Env) (*storefuncs.Functions, error)
@@ -208,7 +203,6 @@ func (b *harnessBuilder) harness() Harness {
 
 func (b *harnessBuilder) isInMemory() bool { return b.Upstream == "" }
 
-// clockOf returns nil for a store in real time.
 func (b *harnessBuilder) clockOf(namespace string) adapters.FakeClock {
 	if b.FakeClock == nil {
 		return nil
@@ -237,7 +231,6 @@ func (b *harnessBuilder) prefixIn(namespace string) string {
 	return ""
 }
 
-// observe opens the store in a namespace of its own, without a proxy.
 func (b *harnessBuilder) observe() (_ *storeprobe.Observed, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), storeprobe.ObserveTimeout)
 	namespace := namespaces.New(uint64(rand.Uint32()), 0)
@@ -301,7 +294,6 @@ func (b *harnessBuilder) subject(ctx context.Context, namespace string, f *store
 	return s
 }
 
-// countValues says how often each value occurs in the tables of a namespace.
 func countValues(ctx context.Context, data adapters.Data, namespace string) (map[string]int, error) {
 	tables, err := data.Checksums(ctx, namespace)
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// broker implements [adapters.Broker] with one topic and one group.
 type broker struct {
 	kafka        *kafka.Broker
 	topic, group string
@@ -41,7 +40,6 @@ const (
 // EnvBrokers is the setting that names a real cluster.
 const EnvBrokers = "EFFECTONCE_KAFKA_BROKERS"
 
-// source gives each plan of a test its broker.
 type source struct {
 	t     testing.TB
 	swept sync.Once
@@ -96,7 +94,6 @@ func (s *source) borrow(ctx context.Context, addresses []string) (*kafka.Broker,
 const newTopicGap = "a first write to a new topic that fails, because this broker creates a topic at once. " +
 	"Kafka first answers that the topic or its leader is unknown"
 
-// topics lists the topics of the plan. If the code under test has created one, the result names that gap.
 func (b *broker) topics(ctx context.Context) ([]string, error) {
 	topics, err := b.kafka.Topics(ctx)
 	isNew := func(topic string) bool { return topic != b.topic && !isInternal(topic) }
@@ -116,7 +113,6 @@ func (b *broker) commitStart(ctx context.Context, offset int64) error {
 	return b.kafka.Commit(ctx, b.group, b.topic, start)
 }
 
-// SkipTo implements [adapters.Skipper].
 func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	for p := range b.partitions {
 		if err := b.kafka.SkipTo(ctx, b.topic, int32(p), offset); err != nil {
@@ -170,7 +166,6 @@ func (b *broker) Rewind(ctx context.Context, partition int, offset int64) error 
 
 func (b *broker) Close() error { return b.kafka.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	broker     *broker
 	connection *kafka.Connection
@@ -237,7 +232,6 @@ func (c *client) activity() kafka.Activity {
 
 func (c *client) IsConsuming() bool { return c.activity().IsMember }
 
-// HasFetched implements [solo.Fetcher].
 func (c *client) HasFetched() bool { return len(c.activity().Fetches) > 0 }
 
 func (c *client) Seen() string {

@@ -15,7 +15,6 @@ type position struct {
 	offset    int64
 }
 
-// isInternal reports whether a topic belongs to the cluster itself.
 func isInternal(topic string) bool { return strings.HasPrefix(topic, "__") }
 
 // Elsewhere implements [adapters.Broker]. A consumer may write a copy on to another topic, and then commit it. Elsewhere reads
@@ -45,7 +44,6 @@ func (b *broker) Elsewhere(ctx context.Context) (copies []adapters.Elsewhere, er
 	return copies, nil
 }
 
-// topicsWithCopies lists the topics that may hold a copy of a message. The loop's own topic counts only if the loop has written to it.
 func (b *broker) topicsWithCopies(ctx context.Context) ([]string, error) {
 	topics, err := b.topics(ctx)
 	_, requeues := b.kafka.Traffic(b.topic)
@@ -54,7 +52,6 @@ func (b *broker) topicsWithCopies(ctx context.Context) ([]string, error) {
 	}), err
 }
 
-// commitsOfReaders returns the committed offsets of each group that reads a topic, by partition.
 func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits [][]int64, err error) {
 	groups, _ := b.kafka.Traffic(topic)
 	if topic == b.topic {
@@ -72,7 +69,6 @@ func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits []
 	return commits, nil
 }
 
-// isOwn reports whether the kit has published a record of the loop's topic.
 func (b *broker) isOwn(r kafka.Record) bool {
 	b.publishing.Lock()
 	defer b.publishing.Unlock()
@@ -94,5 +90,4 @@ func (b *broker) copyOf(r kafka.Record, topic string, commits [][]int64) adapter
 	return e
 }
 
-// shown makes a name the same in each plan.
 func (b *broker) shown(name string) string { return strings.Replace(name, b.topic, b.shownTopic, 1) }

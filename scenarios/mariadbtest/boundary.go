@@ -18,14 +18,12 @@ import (
 // A MySQL session reaches every database that its user has rights on. So on an existing server the schema, the handler and the kit's
 // own writes run as a user whose rights end at the test's database.
 
-// login is the way into one test's database.
 type login struct {
 	*mysql.Config
 	account string // the user that the kit created, quoted; empty if this is the user of the DSN
 	retire  func() // nil unless this is the administrator of a private server; keeps that server from later tests
 }
 
-// newLogin falls back to the user of the DSN if the server refuses a new one.
 func (d *databases) newLogin(ctx context.Context, name string) (login, error) {
 	ofDSN := login{Config: d.config.Clone()}
 	ofDSN.DBName = name
@@ -89,7 +87,6 @@ func refuseForeignNames(statements []sqlscript.Statement, databases []string) er
 	return nil
 }
 
-// namesDatabase also reads strings as SQL if the script has dynamic statements.
 func namesDatabase(s sqlscript.Statement, databases []string, dynamic bool) bool {
 	if s.Has("CREATE|REPLACE|ALTER|DROP DATABASE|SCHEMA") {
 		return true
@@ -109,7 +106,6 @@ func namesDatabase(s sqlscript.Statement, databases []string, dynamic bool) bool
 	return false
 }
 
-// isOneOf reports whether a token is the name of one of the databases, except information_schema.
 func isOneOf(t sqlscript.Token, databases []string) bool {
 	return slices.ContainsFunc(databases, func(name string) bool {
 		return name != "information_schema" && strings.EqualFold(name, t.Name())

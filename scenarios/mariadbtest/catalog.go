@@ -31,7 +31,6 @@ ORDER BY CAST(table_name AS BINARY), ordinal_position`
 
 func literal(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }
 
-// readTables lists the tables of a test, and makes their triggers ignore the kit.
 func (d *databases) readTables(ctx context.Context, db *database) (tables []table, err error) {
 	databases, err := d.databasesOf(ctx, db)
 	if err != nil {
@@ -57,7 +56,6 @@ func (d *databases) readTables(ctx context.Context, db *database) (tables []tabl
 	return tables, nil
 }
 
-// kitVariable is set in the kit's own sessions.
 const kitVariable = "@effectonce_session"
 
 // guardTriggers wraps the body of each trigger in a condition, because a session cannot switch triggers off.

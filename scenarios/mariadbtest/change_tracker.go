@@ -33,11 +33,9 @@ const (
 	listCascades = "SELECT %s, %s FROM information_schema.referential_constraints " +
 		"WHERE constraint_schema = %s AND (delete_rule <> 'RESTRICT' OR update_rule <> 'RESTRICT')"
 
-	// minTablesToTrack is the number of tables from which tracking is worth the two queries for the counts.
 	minTablesToTrack = 10
 )
 
-// trackChanges returns nil if the tables are few.
 func (d *databases) trackChanges(ctx context.Context, db *database, tables []table) (*changeTracker, error) {
 	databases, err := d.databasesOf(ctx, db)
 	if err != nil || len(tables) < minTablesToTrack {
@@ -63,7 +61,6 @@ func (d *databases) trackChanges(ctx context.Context, db *database, tables []tab
 	return tr, nil
 }
 
-// count returns nil if the server does not count.
 func (tr *changeTracker) count(ctx context.Context) map[string]string {
 	rows, err := queryText(ctx, tr.admin, fmt.Sprintf(listCounts, fmt.Sprintf(quotedName, "table_schema", "table_name")))
 	if err != nil || rows == nil {
@@ -106,7 +103,6 @@ func (tr *changeTracker) addWithChildren(changed map[string]bool, name string) {
 	}
 }
 
-// restore runs the scripts of the tables that have changed. Without a shortcut in the context it runs all of them.
 func (tr *changeTracker) restore(ctx context.Context, db *database, tables []table, scripts map[string]string) error {
 	if tr == nil {
 		return db.transact(ctx, joinScripts(tables, scripts, nil))
@@ -127,7 +123,6 @@ func (tr *changeTracker) restore(ctx context.Context, db *database, tables []tab
 	return err
 }
 
-// joinScripts joins the scripts of the tables in only, or of all tables if only is nil.
 func joinScripts(tables []table, scripts map[string]string, only map[string]bool) string {
 	var script strings.Builder
 	for _, t := range tables {
@@ -138,8 +133,6 @@ func joinScripts(tables []table, scripts map[string]string, only map[string]bool
 	return script.String()
 }
 
-// toAge returns the tables that need ageing. If the context has a shortcut, it leaves out an unchanged table whose times the code
-// does not read.
 func (tr *changeTracker) toAge(ctx context.Context, tables []table) []table {
 	if tr == nil {
 		return tables
@@ -157,7 +150,6 @@ func (tr *changeTracker) toAge(ctx context.Context, tables []table) []table {
 	})
 }
 
-// mayReadTimes reports whether a statement, a view, a routine or a trigger may read a time of the table.
 func (tr *changeTracker) mayReadTimes(t table, shortcut *ageing.Shortcut) bool {
 	bareName := ageing.ColumnOf(t.name, "").Table
 	if strings.Contains(tr.programs, strings.ToLower(bareName)) {

@@ -16,7 +16,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/address"
 )
 
-// databases creates a database for each namespace.
 type databases struct {
 	config  *mysql.Config
 	addr    string  // for clients without TLS: that of the server, or of its tunnel
@@ -30,7 +29,6 @@ type databases struct {
 	byName map[string]*database
 }
 
-// database is the kit's own access to one namespace.
 type database struct {
 	*sql.DB
 	name       string      // holds the table of effects; on a private server the login may have another database
@@ -95,7 +93,6 @@ func newConnector(config *mysql.Config) (driver.Connector, error) {
 	return connector, nil
 }
 
-// openForScripts allows several statements in one request, and reads times as text.
 func openForScripts(config *mysql.Config) (*sql.DB, error) {
 	config = config.Clone()
 	config.MultiStatements = true
@@ -137,7 +134,6 @@ func (d *databases) create(ctx context.Context, name string) error {
 	return failed("create the table of effects", err)
 }
 
-// connect gives a database its login and the kit's connections. It returns the login for the schema.
 func (d *databases) connect(ctx context.Context, db *database) (schemaLogin login, err error) {
 	if d.private != nil {
 		db.login, err = d.privateLogin(ctx, db)
@@ -168,7 +164,6 @@ func (d *databases) connect(ctx context.Context, db *database) (schemaLogin logi
 	return schemaLogin, err
 }
 
-// release undoes connect.
 func (d *databases) release(ctx context.Context, db *database) error {
 	for _, pool := range []*sql.DB{db.DB, db.reader} {
 		if pool != nil {
@@ -188,7 +183,6 @@ func (d *databases) open(name string) (*database, error) {
 	return nil, fmt.Errorf("mariadbtest: the namespace %s was not prepared", name)
 }
 
-// disconnect closes the kit's idle connections.
 func (d *databases) disconnect() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -230,7 +224,6 @@ func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, 
 	return applied, failed("read the effects", err)
 }
 
-// configOf is a worker's configuration for one database, dialled at addr.
 func (d *databases) configOf(name, addr string) (*mysql.Config, error) {
 	db, err := d.open(name)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
-// forStore changes db for the test of a store.
 func forStore[DB any](db *scenarios.Database[DB], d *databases, allFaults func(ended func()) (adapters.Server, []string),
 	retries int) (adapters.StoreServer, error) {
 	gap, err := sqlstore.Retries(retries)
@@ -45,7 +44,6 @@ func (d *databases) countRows(ctx context.Context, name string) (map[string]int,
 	return counts, failed("count the rows", err)
 }
 
-// ping opens a new connection, because an old one still answers when the server accepts no more.
 func (d *databases) ping(ctx context.Context, _ string) error {
 	db, err := openDB(d.config)
 	if err != nil {
@@ -55,7 +53,6 @@ func (d *databases) ping(ctx context.Context, _ string) error {
 	return failed("ping", db.PingContext(ctx))
 }
 
-// settled waits until no session of the database runs a statement.
 func (d *databases) settled(ctx context.Context, name string) error {
 	const busy = `SELECT count(*) FROM information_schema.processlist WHERE db = database() AND id <> connection_id() AND command <> 'Sleep'`
 	db, err := d.open(name)

@@ -26,7 +26,6 @@ const (
 	consumerName = "orders-consumer"
 )
 
-// broker implements [adapters.Broker] with one stream and one durable consumer, which the team's loop creates.
 type broker struct {
 	nats             *nats.Server
 	stream, consumer string
@@ -67,7 +66,6 @@ func starter(l *adapters.Loop, settings jetstream.StreamConfig) func(context.Con
 	}
 }
 
-// SkipTo implements [adapters.Skipper].
 func (b *broker) SkipTo(ctx context.Context, offset int64) error {
 	stream, err := b.nats.JetStream.Stream(ctx, b.stream)
 	if err == nil && stream.CachedInfo().Config.DenyPurge {
@@ -158,7 +156,6 @@ func (b *broker) Lease(ctx context.Context) string {
 
 func (b *broker) Close() error { return b.nats.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	*nats.Connection
 	broker *broker
@@ -202,14 +199,12 @@ func (c *client) Cut(context.Context) {
 
 func (c *client) Expire(context.Context) error { return c.Connection.Expire() }
 
-// Redeliver implements [adapters.Redeliverer].
 func (c *client) Redeliver(context.Context) (bool, error) {
 	return c.Activity().Unacked > 0, c.Connection.Expire()
 }
 
 func (c *client) IsConsuming() bool { return c.Activity().IsConnected }
 
-// OnGiveBack implements [solo.Refuser].
 func (c *client) OnGiveBack(tell func(offset int64)) {
 	c.EndAtNak(c.broker.stream, c.broker.consumer, func(sequence uint64) { tell(int64(sequence)) })
 }

@@ -12,7 +12,6 @@ import (
 // lookupTimeout limits a query about the stream and its consumers. It is short, because the server is in this process.
 const lookupTimeout = 5 * time.Second
 
-// Trouble implements [adapters.BrokerProxy].
 func (c *client) Trouble() string {
 	connections, isNATS := c.Used()
 	switch {
@@ -41,7 +40,6 @@ func (c *client) Trouble() string {
 		consumers[0].Name, c.broker.consumer)
 }
 
-// Received implements [adapters.BrokerProxy].
 func (c *client) Received() string {
 	if first := c.Connection.Received(); first > 0 {
 		return fmt.Sprintf("message %d", first)
@@ -49,7 +47,6 @@ func (c *client) Received() string {
 	return ""
 }
 
-// diagnoseConsumer says why a consumer does not get the messages of the stream; empty: it gets them, or there are none yet.
 func (b *broker) diagnoseConsumer(c *jetstream.ConsumerInfo, stream *jetstream.StreamInfo) string {
 	policy := c.Config.DeliverPolicy
 	hasOlderMessages := stream.State.Msgs > 0 && stream.State.FirstTime.Before(c.Created)

@@ -105,7 +105,6 @@ func nameOf(readers []*jetstream.ConsumerInfo) string {
 	return strings.Join(slices.Compact(filters), " ")
 }
 
-// shown makes a name the same in each plan.
 func (b *broker) shown(name string) string { return strings.ReplaceAll(name, b.stream, b.shownStream) }
 
 func consumersOf(ctx context.Context, stream jetstream.Stream) (all []*jetstream.ConsumerInfo) {
@@ -126,7 +125,6 @@ func reads(c *jetstream.ConsumerInfo, subject string) bool {
 	return slices.ContainsFunc(filtersOf(c), func(filter string) bool { return server.SubjectsCollide(filter, subject) })
 }
 
-// isDone reports whether no consumer will get the message any more.
 func isDone(consumers []*jetstream.ConsumerInfo, sequence uint64) bool {
 	for _, c := range consumers {
 		if sequence > c.AckFloor.Stream && (sequence > c.Delivered.Stream || c.NumAckPending > 0) {

@@ -1,16 +1,5 @@
 // Package natstest tests a team's own consumer of NATS JetStream: the loop that reads messages, handles and acknowledges them. It
-// runs the loop unchanged, in several instances, on a NATS server in the test's process:
-//
-//	func TestOrdersConsumer(t *testing.T) {
-//		scenarios.Test(t, natstest.Loop(t, func(ctx context.Context, env natstest.Env) error {
-//			nc, err := nats.Connect(env.URL)
-//			if err != nil {
-//				return err
-//			}
-//			defer nc.Close()
-//			return orders.Consume(ctx, nc, env.Stream, env.Consumer, env.Apply)
-//		}))
-//	}
+// runs the loop unchanged, in several instances, on a NATS server in the test's process. scenarios/manual/loop.md shows how.
 //
 // The loop creates its own durable consumer, with the settings of production. AckWait costs no time, because the kit lets it run
 // out at once.
@@ -36,11 +25,11 @@ type Env struct {
 	message func([]byte) scenarios.Message
 }
 
-// Message returns the message that the loop has read. data is the body of the NATS message, or the subject or header that holds
-// the id. Use the message's ApplyTx in the transaction in which your handler makes its effect.
+// Message returns the message that the loop has read. data is the body of the NATS message, or the subject or header that holds the
+// id.
 func (e Env) Message(data []byte) scenarios.Message { return e.message(data) }
 
-// Apply makes the business effect of a message, outside of any database. It has the form of a handler.
+// Apply makes the business effect of a message, outside of any database.
 func (e Env) Apply(ctx context.Context, data []byte) error { return e.message(data).Apply(ctx) }
 
 // PutAside says that the loop gives up on a message and has moved it to a dead-letter table. The kit sees by itself if the loop
@@ -50,8 +39,7 @@ func (e Env) PutAside(data []byte) { e.message(data).PutAside() }
 // Option changes how the loop is tested.
 type Option func(*adapters.Loop)
 
-// Body gives the messages your own format. Without it, a message is JSON with the fields id, customer and amount.
-// If the body does not depend on the id, the subject or a header must.
+// Body gives the messages your own format. If the body does not depend on the id, the subject or a header must.
 func Body(of func(id string) []byte) Option { return func(l *adapters.Loop) { l.Body = of } }
 
 // Subject gives the messages your own subjects. The stream must take them.
@@ -73,8 +61,8 @@ func Stream(config jetstream.StreamConfig) Option {
 // Consumer names the durable consumer, for a loop that cannot take env.Consumer.
 func Consumer(name string) Option { return func(l *adapters.Loop) { l.Group = name } }
 
-// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it
-// returns earlier, it is started again, as a supervisor does.
+// Loop returns a harness for [scenarios.Test]. run is one instance of the consumer. It runs until its context ends. If it returns
+// earlier, it is started again.
 func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	l := loopOf(options)
@@ -83,7 +71,6 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 }
 
 // LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
-// An effect by [scenarios.Message.ApplyTx] counts once its transaction has committed.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
 	h := d.Loop(loopOf(options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })

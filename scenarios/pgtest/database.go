@@ -32,7 +32,6 @@ type databases struct {
 	guards map[string]context.CancelFunc
 }
 
-// database is the kit's own access to one namespace.
 type database struct {
 	*pgxpool.Pool
 	tables   atomic.Pointer[[]table] // as of the last save
@@ -159,7 +158,6 @@ func (d *databases) open(ctx context.Context, name string) (*database, error) {
 	return d.byName[name], nil
 }
 
-// disconnect closes the kit's connections. The next call opens new ones.
 func (d *databases) disconnect() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -182,7 +180,6 @@ func newPool(ctx context.Context, config *pgx.ConnConfig) (*pgxpool.Pool, error)
 	return pool, nil
 }
 
-// connectHome connects to the database of the connection string.
 func (d *databases) connectHome(ctx context.Context) (*pgx.Conn, error) {
 	config, err := d.configOf("", "")
 	if err != nil {
@@ -192,7 +189,6 @@ func (d *databases) connectHome(ctx context.Context) (*pgx.Conn, error) {
 	return conn, failed("connect", err)
 }
 
-// configOf is the server's configuration for one database, dialled at addr if that is not empty.
 func (d *databases) configOf(name, addr string) (*pgx.ConnConfig, error) {
 	pool, err := pgxpool.ParseConfig(d.dsn) // pgx alone would send pool_max_conns to the server
 	if err != nil {

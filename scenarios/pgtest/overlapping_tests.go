@@ -14,7 +14,6 @@ import (
 
 // Tests that migrate at the same time may create and alter the same role.
 
-// repeatAfterRace sends a statement after a savepoint, and again if it lost a race for a role with another test.
 func (s *session) repeatAfterRace(ctx context.Context, send func() error) error {
 	savepoint := "SAVEPOINT effectonce_statement"
 	sawDuplicate := false
@@ -38,7 +37,6 @@ func (s *session) repeatAfterRace(ctx context.Context, send func() error) error 
 	}
 }
 
-// lostRace reports whether the statement waited for another transaction that then committed the same row of a shared catalog.
 func lostRace(e *pgconn.PgError) bool {
 	isShared := slices.ContainsFunc(sharedCatalogs(), func(c catalog) bool { return c.name == e.TableName })
 	if e.Code == uniqueViolation && e.SchemaName == "pg_catalog" && isShared {

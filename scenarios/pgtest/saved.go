@@ -11,7 +11,6 @@ import (
 // truncateEvery is the number of restores after which TRUNCATE removes the dead rows. VACUUM would also change the query plans.
 const truncateEvery = 200
 
-// savedTable is a table with its rows, as the text of an array.
 type savedTable struct {
 	table
 	rows  string
@@ -64,14 +63,12 @@ func (db *database) restore(ctx context.Context, saved []savedTable, log *undoLo
 	return db.SendBatch(ctx, db.unpublished(&batch)).Close()
 }
 
-// sendInSnapshot sends a batch whose statements all see the same data.
 func (db *database) sendInSnapshot(ctx context.Context, batch *pgx.Batch) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error {
 		return tx.SendBatch(ctx, batch).Close()
 	})
 }
 
-// saveStatement returns the query for the rows, the count and the times of a [savedTable].
 func (t table) saveStatement() string {
 	times := []string{"NULL"}
 	for _, c := range t.Columns {
@@ -84,7 +81,6 @@ func (t table) saveStatement() string {
 		strings.Join(times, ", "), t.Name)
 }
 
-// refill queues the statements that bring these tables back, with their rows in the saved order.
 func refill(batch *pgx.Batch, tables []savedTable, truncates bool) {
 	var names, deletes, inserts, rows []string
 	for _, t := range tables {
@@ -105,7 +101,6 @@ func refill(batch *pgx.Batch, tables []savedTable, truncates bool) {
 	}
 }
 
-// insertStatement inserts rows from the text of an array.
 func (t table) insertStatement(array string) string {
 	var names []string
 	for _, c := range t.Columns {

@@ -41,7 +41,6 @@ ALTER TABLE ONLY %[1]s ENABLE ALWAYS TRIGGER effectonce_undo;`
 	// readWritten returns the fields of [writtenTable].
 	readWritten = `SELECT source, bool_or(NOT came), count(*) FROM
 		(SELECT source, bool_or(gone IS NULL) AS came FROM effectonce.undo GROUP BY source, place::text, born::text) versions GROUP BY source ORDER BY source`
-	// isNew matches the rows of a table that were written since the last restore.
 	isNew = `ctid = ANY (ARRAY(SELECT place FROM effectonce.undo WHERE gone IS NULL AND source = %d))`
 )
 
@@ -70,10 +69,8 @@ type undoLog struct {
 	restores    int
 }
 
-// fingerprint is the result of readFingerprint.
 type fingerprint struct{ Triggers, Files int64 }
 
-// writtenTable is a table with entries in the log.
 type writtenTable struct {
 	Table    int
 	LostRows bool // a saved row was updated or deleted
@@ -220,7 +217,6 @@ func (l *undoLog) undo(ctx context.Context, mayShuffle bool) error {
 	})
 }
 
-// undoRows queues the statements that delete the new rows of a table, and insert the saved rows that it has lost.
 func (l *undoLog) undoRows(batch *pgx.Batch, w writtenTable) {
 	t := l.tables[w.Table]
 	batch.Queue("DELETE FROM ONLY " + t.Name + " WHERE " + fmt.Sprintf(isNew, w.Table))
@@ -270,7 +266,6 @@ func (l *undoLog) age(ctx context.Context, updates []update, by time.Duration) (
 	return err == nil
 }
 
-// needsAgeing reports whether the saved rows hold a time that the code may read. Without a shortcut, every time counts as read.
 func (t savedTable) needsAgeing(shortcut *ageing.Shortcut) bool {
 	return slices.ContainsFunc(t.times, func(name string) bool {
 		return shortcut == nil || t.Indirect || shortcut.Reads(ageing.ColumnOf(t.Name, name))

@@ -1,33 +1,17 @@
 // Package processtest tests a service as it is deployed: each worker is a real process, in any language. A crash is SIGKILL, and a
 // shutdown is SIGTERM.
 //
-//	db := pgtest.Database[string](t, schema).Watch("orders", "SELECT count(*) FROM orders WHERE event_id = $1")
-//	scenarios.Test(t, db.Service(func(alive context.Context, dsn string) scenarios.Handler {
-//		app := processtest.Serve(alive, func(port string) processtest.Command {
-//			return processtest.Command{Args: []string{"python3", "app.py"}, Env: []string{"DATABASE_URL=" + dsn, "PORT=" + port}}
-//		})
-//		return scenarios.Webhook(app, func(m scenarios.Message) *http.Request { return httptest.NewRequest("POST", "/paid?id="+m.ID, nil) })
-//	}))
+// scenarios/manual/process.md has a whole test. [Serve] is for an HTTP server, [Run] for a consumer or a relay, and [Start] for a
+// job worker. The kit kills the process group of a command, and on Linux all of its descendants. The package needs a Unix.
 //
-// [Run] is for a process that consumes a broker or relays an outbox, and [Start] for one that works on jobs. The kit kills
-// the process group of a command, and on Linux all of its descendants. The package needs a Unix.
-//
-// # Limits
+// # Starts and stops
 //
 //   - A consumer has 5 seconds to start and a relay has 7, unless RecoversWithin is longer. Queries during the start meet no
 //     faults.
-//   - A process gets at most two HTTP requests at a time, so its pool is rarely exhausted.
-//   - The kit does not see local files, such as an SQLite database.
-//   - The kit reuses processes, so it can miss a bug that depends on the moment of a start.
-//   - A shutdown is not checked if SIGTERM kills the process, or if it takes over 4 seconds.
 //   - SIGTERM goes to the command, but not to its children. SIGKILL follows after 4 seconds.
 //   - If your service sends a query after its response, for example to an access log, the search may not finish. The test is
 //     then inconclusive.
-//   - Without prlimit, the kit cannot see which process has sent a request. If the handler and a job send the same command, a
-//     fault may hit the wrong one.
-//   - If a start takes more than 40 ms, a crash in the search or in a random plan kills nothing. The kit only cuts the process
-//     off from its servers, and reuses it in a later plan. Scenes with a crash, and all tests of consumers, use real kills. So
-//     does the run that confirms a violation.
+//   - If a start takes more than 40 ms, a crash in the search or in a random plan only cuts the process off from its servers.
 //
 // If the test ends with an error, it prints the last 25 lines of the process or the migration. A failure keeps the last 200
 // lines of each process in output.txt, with secrets masked.
@@ -45,7 +29,7 @@ import (
 
 // Command starts one process. No shell reads it.
 type Command struct {
-	// Args are the program and its arguments. Build the program before the test: the kit starts it many times.
+	// Args are the program and its arguments.
 	Args []string
 	// Env has entries of the form NAME=value. Of the test's own variables, the process gets only PATH, HOME, TMPDIR, LANG, LC_ALL and TZ.
 	// For Python, sslmode=disable moves from the URL of pgtest to PGSSLMODE, because SQLAlchemy with asyncpg refuses it there.
@@ -92,8 +76,8 @@ func Start(alive context.Context, c Command) {
 	p.Join(p)
 }
 
-// Run is a consume loop or a relay. Return its result from the function that you give to kafkatest, natstest or rabbittest. When ctx
-// ends, the process gets SIGTERM, and four seconds later SIGKILL.
+// Run is a consume loop or a relay. Return its result from the function that you give to kafkatest, natstest or rabbittest. When
+// ctx ends, the process gets SIGTERM.
 func Run(ctx context.Context, c Command) error {
 	const endsInstance = false
 	p := child.Start(ctx, c.child(), endsInstance)

@@ -1,12 +1,7 @@
 // Package providertest stands for an HTTP service that your code calls, such as a payment or mail provider. Its requests are
 // effects: the kit counts them, schedules them between database requests, fails them, and loses their responses.
 //
-//	mails := providertest.New(providertest.Provider{})
-//	both := scenarios.Both(redistest.Database(t), mails)
-//	scenarios.Test(t, both.Handler(func(on scenarios.Two[*redis.Client, providertest.Endpoint]) scenarios.Handler {
-//		mailer := shop.NewMailer(on.First, on.Second.URL)
-//		return func(ctx context.Context, m scenarios.Message) error { return mailer.Handle(ctx, m.ID) }
-//	}))
+// scenarios/manual/http.md has a whole test.
 package providertest
 
 import (
@@ -28,11 +23,6 @@ import (
 // If the provider keeps separate keys for each path, let Key return the path together with the key. If it is meant to drop a
 // second request, such as a repeated alert, let Effect return "" for that request. In the test of a loop, a request must carry
 // the message's id in its URL, a header or its body. The kit reads only the first MiB of a gzipped body.
-//
-// A test can miss these bugs of keys:
-//   - If two messages share a key, the kit notices that only if their requests contain their ids.
-//   - The kit does not check the key of a request that only the first message makes.
-//   - If two effects of one message share a key, the kit misses that the provider drops the second.
 type Provider struct {
 	// Answer writes the response. A request counts as executed if the status is below 300. By default the response is "{}".
 	Answer http.HandlerFunc
@@ -51,7 +41,6 @@ type Provider struct {
 	_       struct{}
 }
 
-// service is a provider with an identity.
 type service struct {
 	Provider
 	observed observe.Provider
@@ -65,7 +54,6 @@ func New(p Provider) scenarios.Database[Endpoint] {
 	}}
 }
 
-// read turns a request into what the kit schedules.
 func (p *service) read(r *http.Request) (*observe.Request, error) {
 	secrets.KnowRequest(r)
 	var body []byte
@@ -101,10 +89,8 @@ func (p *service) read(r *http.Request) (*observe.Request, error) {
 	return request, nil
 }
 
-// maxUnzipped bounds how much of a compressed body the kit searches for ids.
 const maxUnzipped = 1 << 20
 
-// unzipped returns a body as it is, unless that is gzip.
 func unzipped(body []byte) []byte {
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {

@@ -38,7 +38,6 @@ func (s *settings) start(open func() (*rabbit.Space, error), partitions int) (ad
 	return b, nil
 }
 
-// runDeclare runs the function of the option [Declare], on a connection of its own.
 func (b *broker) runDeclare() error {
 	if b.declare == nil {
 		return nil
@@ -87,7 +86,6 @@ func (b *broker) Send(ctx context.Context, out adapters.Outgoing) (int64, error)
 	return number, b.checkRoute(ctx, exchange, key) // only after the first message
 }
 
-// checkRoute returns an error if no message of the kit has reached the loop's queue.
 func (b *broker) checkRoute(ctx context.Context, exchange, key string) error {
 	messages, err := b.space.Messages(ctx)
 	if err != nil {
@@ -100,7 +98,6 @@ func (b *broker) checkRoute(ctx context.Context, exchange, key string) error {
 	return nil
 }
 
-// isOwn reports whether the kit has published a message for the loop.
 func (b *broker) isOwn(m rabbit.Message) bool { return m.Number > 0 && m.Queue == b.queue }
 
 func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
@@ -118,7 +115,7 @@ func (b *broker) Committed(ctx context.Context) ([]adapters.Progress, error) {
 	return []adapters.Progress{p}, err
 }
 
-// Elsewhere implements [adapters.Broker]. It includes the retries that have come back to the loop's own queue.
+// Elsewhere includes the retries that have come back to the loop's own queue.
 func (b *broker) Elsewhere(ctx context.Context) (found []adapters.Elsewhere, err error) {
 	messages, err := b.space.Messages(ctx)
 	for _, m := range messages {
@@ -158,15 +155,13 @@ func (b *broker) copyOf(m rabbit.Message) adapters.Elsewhere {
 	return e
 }
 
-// DeliveryLimit returns the highest delivery limit of all queues.
 func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLimit() }
 
-// Rewind implements [adapters.Broker]. It is not supported, because an acknowledged message is gone.
+// Rewind is not supported, because an acknowledged message is gone.
 func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
 
 func (b *broker) Close() error { return b.space.Close() }
 
-// client implements [adapters.BrokerProxy].
 type client struct {
 	*rabbit.Connection
 	queue string
@@ -217,7 +212,6 @@ func (c *client) Trouble() string {
 	return "it consumes no queue; declare env.Queue and consume it"
 }
 
-// connectionProblem says why a process can neither consume nor publish.
 func connectionProblem(a rabbit.Activity) string {
 	switch {
 	case !a.Dialled:
@@ -251,7 +245,6 @@ func (c *client) OnGiveBack(tell func(offset int64)) {
 	})
 }
 
-// SharesPartition reports whether two consumers can have messages of the queue at once.
 func (c *client) SharesPartition() bool { return !c.space.IsSerial(c.queue) }
 
 func (c *client) Seen() string {

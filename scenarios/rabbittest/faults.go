@@ -38,7 +38,6 @@ func words() deliverylog.BrokerWords {
 
 type injection = func(context.Context, adapters.BrokerProxy, int) (hit func() bool, err error)
 
-// atOnce makes an injection that strikes immediately. inject reports whether it has hit anything.
 func atOnce(inject func(*client) bool) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		hit := inject(instance.(*client))
@@ -46,7 +45,6 @@ func atOnce(inject func(*client) bool) injection {
 	}
 }
 
-// atNextPublish makes an injection that strikes the next publish of the instance. For its arguments see [adapters.PublishHook].
 func atNextPublish(refuse bool, loseAck func()) injection {
 	return func(_ context.Context, instance adapters.BrokerProxy, _ int) (func() bool, error) {
 		var hit atomic.Bool
@@ -60,7 +58,6 @@ func atNextPublish(refuse bool, loseAck func()) injection {
 	}
 }
 
-// OnRequest lets decide break each request, except an ack for the loop's own queue. Those have their own entries in [faults].
 func (c *client) OnRequest(decide func(name string, hasReply bool) (refuse, loseReply bool)) {
 	c.Connection.OnRequest(func(name string, hasReply bool) (bool, bool) {
 		if name == "ack for "+c.queue {

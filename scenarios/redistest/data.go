@@ -25,7 +25,6 @@ type keys struct {
 	only       []string
 }
 
-// onKeys runs a script that finds the test's keys in its variable keys.
 func (k keys) onKeys(ctx context.Context, script string, arguments ...any) *redis.Cmd {
 	if k.isGuarded {
 		return k.Client.Eval(ctx, guardedKeys+script, nil, arguments...)
@@ -45,7 +44,6 @@ func (k keys) restore(ctx context.Context, saved []string) error {
 	return failed("restore the data", k.onKeys(ctx, restoreScript, saved).Err())
 }
 
-// failed names what failed. Missing rights become [errors.ErrUnsupported].
 func failed(what string, err error) error {
 	if err == nil {
 		return nil

@@ -11,29 +11,9 @@
 //		}))
 //	}
 //
-// Watch tells the kit where the effect is; its query is a command. Without a watch, the handler calls m.Apply(ctx) in place of
-// its work.
-//
-// The method Store tests a dedup store. [scenarios.Store] lists the four kinds:
-//
-//	func TestMarks(t *testing.T) {
-//		const window = 24 * time.Hour
-//		risk := scenarios.Accept(scenarios.CrashBlocksMessage, "a lost notification is better than a second one")
-//		scenarios.Test(t, redistest.Database(t).Store(func(client *redis.Client) scenarios.Store {
-//			return scenarios.Marker{
-//				Mark: func(ctx context.Context, c scenarios.Call) (isNew bool, err error) {
-//					return client.SetNX(ctx, c.Key(), 1, window).Result()
-//				},
-//				TTL: window,
-//			}
-//		}), risk)
-//	}
+// The method Store tests a dedup store; see [scenarios.Store].
 //
 // If your code selects a logical database by itself, the kit ages and restores that one, too, unless another test is using it.
-// A loop's plans that need their own data then run one at a time.
-//
-// A private server, and one with TLS, keeps goroutines for later tests. [github.com/effectonce/effectonce/adapters/backend] has the
-// option that makes goleak ignore them.
 //
 // # On an existing server
 //
@@ -44,11 +24,10 @@
 //   - PUBLISH reaches real subscribers, and a library of FUNCTION LOAD stays. Of a function, the guard sees only the keys that
 //     FCALL declares.
 //   - EVALSHA works only for a script whose text your client has sent. Drivers send it after NOSCRIPT.
-//   - During the test, the guard compares only the size of a collection with more than 256 entries; of a stream, also the last
-//     entry and the groups. It misses a change that comes while your code writes the same key.
-//   - A key of a killed run stays if a write or a blocking read of it was under way, if its fields expire, if it has more than
-//     5,000 entries, or if another client has changed it. A read, or a write of the same value, keeps it too, unless that came
-//     within three seconds of the kill, the value is a number below 10,000, or the server evicts by LFU.
+//   - During the test, the guard compares a collection of more than 256 entries mainly by its size. It misses a change that comes
+//     while your code writes the same key.
+//   - A key of a killed run stays if the next run cannot prove that no other client has used it. It also stays if its fields
+//     expire, or if it has more than 5,000 entries.
 //   - If the URL's user may not run scripts or write effectonce:*, the ledger is in memory and needs COMMAND. It protects the
 //     keys that commands name, but notices no other program, and a killed run's keys stay.
 //
@@ -76,22 +55,16 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
-// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
 var server = redisserver.Pool()
 
-// Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_REDIS_URL names, a private process
-// or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
-//
-// open makes the handler of one worker, with a client of its own. The client has selected an empty logical database. On an
-// existing server, EFFECTONCE_REDIS_DATABASE chooses another one. There the kit refuses writes to keys that the test did not create,
-// and deletes the test's own keys at the end.
+// Handler is short for [Database] and its method Handler.
 func Handler(t testing.TB, open func(*redis.Client) scenarios.Handler) scenarios.Harness {
 	t.Helper()
 	return Database(t).Handler(open)
 }
 
-// Database finds or starts Redis, and gives each worker a go-redis client. Without a server it fails the test.
-// [scenarios.Database] lists the methods of the result.
+// Database finds or starts Redis, and gives each worker a go-redis client. The server is the one that EFFECTONCE_REDIS_URL names, a
+// private process or a container. Without a server it fails the test.
 //
 // When a worker ends, its commands fail with [redis.ErrClosed]. The channel of a subscription stays open until your code closes it.
 func Database(t testing.TB) scenarios.Database[*redis.Client] {
@@ -122,7 +95,6 @@ func Addr(t testing.TB) scenarios.Database[string] {
 	return newDatabase(t, listenBare)
 }
 
-// connector opens what one worker gets.
 type connector[DB any] func(alive context.Context, o *redis.Options, collisions *keyCollisions) (DB, error)
 
 func newDatabase[DB any](t testing.TB, connect connector[DB]) scenarios.Database[DB] {
