@@ -142,7 +142,7 @@ func TestDemoShowsBug(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", demoCommand, err, out)
 	}
-	for _, want := range []string{"DOUBLED: When two workers received the message at once", "THE EFFECT HAPPENS", "Fix: Claim the message before the work"} {
+	for _, want := range []string{"DOUBLED: When two workers received the message at once", "THE EFFECT HAPPENS", "Fix: While a worker has the message"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the demo does not print %q:\n%s", want, out)
 		}

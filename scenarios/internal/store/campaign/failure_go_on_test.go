@@ -114,7 +114,7 @@ func TestStoreWithoutClaimIsToldSo(t *testing.T) {
 				Complete: func(_ context.Context, c scenarios.Call) error { s.add(c, lasts, true); return nil },
 			}
 		}, goesOn)
-		wantTexts(t, r.Explain(), "The store has no claim", "Fix: Let Begin write a safe claim")
+		wantTexts(t, r.Explain(), "The store has no claim", "Fix: Let Begin refuse a message that another worker has")
 		if len(r.Findings) != findings || strings.Contains(testharness.Unwrapped(r.Explain()), "NoLease") {
 			t.Errorf("a mark of %v: want %d findings, and no NoLease:\n%s", lasts, findings, r.Explain())
 		}

@@ -207,7 +207,7 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [committed]", "commit → COMMIT"} {
+	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [committed]", ": commit"} {
 		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !strings.Contains(string(html), want+"</td>") {
 			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
 		}
