@@ -33,6 +33,10 @@ func adviseOnIgnoredError(by trace, fault deliverylog.Event) Advice {
 		return Shows("The delivery met an error, and answered %d without the effect.", acknowledgement.Status).
 			So("Return the error to the sender: answer only after the commit, and with a status that makes it try again. " +
 				"Follow the error from its request up to the response.").At(failed)
+	case fault.What == deliverylog.ContextEnded && strings.HasPrefix(fault.Detail, deliverylog.AfterReply):
+		// The error belongs to the code's next call, which has sent nothing.
+		return Shows("The context ended after a reply, and the delivery returned nil without the effect.").
+			So("Return the error of the call that follows that reply, also if it is Commit.")
 	case isCommit:
 		return Shows("The COMMIT failed, and the handler returned nil.").So("Return the error of Commit.").At(failed)
 	}

@@ -51,7 +51,7 @@ func adviseOnLateEvent(older, newer trace) Advice {
 		return Advice{}
 	}
 	found := Shows("An older event came after a newer one, and %s changed the data for it.", overwrite.QuotedRequest()).At(overwrite)
-	compares := overwrite.HasAnyWord("<", "<=", ">", ">=", "GREATEST", "EVAL", "EVALSHA")
+	compares := overwrite.HasAnyWord("<", "<=", ">", ">=", "<>", "!=", "DISTINCT", "CASE", "GREATEST", "EVAL", "EVALSHA")
 	readsFirst := older.Where(func(e *messagelog.Step) bool { return e.At < overwrite.At && !e.IsChange() && e.Touches(overwrite) }) != nil
 	if compares || readsFirst {
 		return found.So("Check what the code compares, and what the newer event has stored for that. The older event has to lose.")

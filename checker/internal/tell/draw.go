@@ -36,7 +36,7 @@ func drawDeliveries(b *strings.Builder, events []messagelog.Step, who, blamed st
 	statements := newSpeller(texts)
 	var rows []row
 	for _, e := range events {
-		e.Text = statements.spell(e.Text)
+		e.Text = statements.spell(e.Text, "at "+timeOf(e))
 		rows = append(rows, rowOfEvent(e, blamed))
 	}
 	drawRows(b, rows, who)
@@ -80,16 +80,20 @@ func legendOf(events []messagelog.Step) string {
 	return strings.Join(names, "; ")
 }
 
+func timeOf(e messagelog.Step) string {
+	if e.At >= 10*time.Second {
+		return e.At.Round(time.Second).String()
+	}
+	return fmt.Sprintf("%d ms", e.At.Round(time.Millisecond).Milliseconds())
+}
+
 func rowOfEvent(e messagelog.Step, blamed string) row {
 	r := row{
-		at:          fmt.Sprintf("%d ms", e.At.Round(time.Millisecond).Milliseconds()),
+		at:          timeOf(e),
 		worker:      e.Worker,
 		source:      e.Source,
 		isEvidence:  e.IsEvidence,
 		mustBeShown: e.IsEffect || e.IsWrong || e.IsEvidence,
-	}
-	if e.At >= 10*time.Second {
-		r.at = e.At.Round(time.Second).String()
 	}
 	if blamed != "" && fileOf(e.Source) != fileOf(blamed) && !e.IsRequest() && !e.IsEvidence { // the test's call of the effect would only widen each row
 		r.source = ""

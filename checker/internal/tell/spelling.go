@@ -10,8 +10,8 @@ import (
 
 // speller spells each statement of a story out once. After that, a few of its words name it.
 type speller struct {
-	requests [][]string // the words of each one
-	isKnown  map[string]bool
+	requests []string
+	places   map[string]string // where each request is spelled out
 }
 
 // statementParts matches the text of a statement: where it was sent, its request, and its reply.
@@ -22,10 +22,10 @@ var confirmation = regexp.MustCompile(`(?i)^(begin[^;]* → BEGIN|commit → COM
 
 // newSpeller takes the texts of all steps.
 func newSpeller(texts []string) *speller {
-	s := &speller{isKnown: map[string]bool{}}
+	s := &speller{places: map[string]string{}}
 	for _, text := range texts {
 		if parts := statementParts.FindStringSubmatch(text); parts != nil {
-			s.requests = append(s.requests, strings.Fields(parts[2]))
+			s.requests = append(s.requests, parts[2])
 		}
 	}
 	return s
@@ -34,8 +34,8 @@ func newSpeller(texts []string) *speller {
 // longestStatement is how much the text shows of one. The page has all of it.
 const longestStatement = 700
 
-// spell returns the text of the next step.
-func (s *speller) spell(text string) string {
+// spell returns the text of the next step. place names that step, such as "at 11 ms".
+func (s *speller) spell(text, place string) string {
 	parts := statementParts.FindStringSubmatch(text)
 	if parts == nil {
 		return wording.WithoutMiddleWords(text, longestStatement)
@@ -47,10 +47,11 @@ func (s *speller) spell(text string) string {
 		return via + request
 	case writesKitsEffect(request):
 		shown = "INSERT of the effect"
-	case s.isKnown[request]:
-		shown = s.nameOf(strings.Fields(request))
+	case s.places[request] != "":
+		shown = s.nameOf(request)
+	default:
+		s.places[request] = place
 	}
-	s.isKnown[request] = true
 	return via + shown + " → " + reply
 }
 
@@ -59,43 +60,25 @@ func writesKitsEffect(request string) bool {
 	return strings.Contains(request, "effectonce.effects") || strings.Contains(request, "effectonce_effects")
 }
 
-// nameOf returns the first words of a request. If another one begins like it, the words at which they part follow.
-func (s *speller) nameOf(request []string) string {
-	wordsInName := 3
-	if len(request) > wordsInName && isOneOf(strings.ToUpper(request[wordsInName-1]), "INTO", "FROM") {
-		wordsInName++ // the table
+// nameOf returns the first words of a request. If another one begins like it, the name also says where it is spelled out.
+func (s *speller) nameOf(request string) string {
+	name := firstWords(request) + " …"
+	isNamesake := func(other string) bool { return other != request && firstWords(other) == firstWords(request) }
+	if slices.ContainsFunc(s.requests, isNamesake) {
+		name += " (as " + s.places[request] + ")"
 	}
-	shared := 0
-	for _, other := range s.requests {
-		if !slices.Equal(other, request) {
-			shared = max(shared, sharedWords(request, other))
-		}
-	}
-	name := slices.Clone(request[:min(wordsInName, len(request))])
-	rest := request[len(name):]
-	if shared >= wordsInName {
-		from := min(shared, len(request)-1)
-		if from > wordsInName {
-			name = append(name, "…")
-		}
-		until := min(from+wordsInName, len(request))
-		name = append(name, request[max(from, wordsInName):until]...)
-		rest = request[until:]
-	}
-	if len(rest) > 0 {
-		name = append(name, "…")
-	}
-	short, whole := strings.Join(name, " "), strings.Join(request, " ")
 	const leastGain = 16 // characters
-	if len(whole)-len(short) < leastGain {
-		return whole
+	if len(request)-len(name) < leastGain {
+		return request
 	}
-	return short
+	return name
 }
 
-func sharedWords(a, b []string) (n int) {
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
+func firstWords(request string) string {
+	words := strings.Fields(request)
+	n := min(3, len(words))
+	if n < len(words) && isOneOf(strings.ToUpper(words[n-1]), "INTO", "FROM") {
+		n++ // the table
 	}
-	return n
+	return strings.Join(words[:n], " ")
 }

@@ -144,7 +144,7 @@ func (s *storeStory) call(id int) *history.Operation {
 
 func (s *storeStory) addStatement(w StoreStatement) {
 	o := s.call(w.Operation)
-	text := s.words.name(o) + ": " + wording.Printable(s.speller.spell(w.Text))
+	text := s.words.name(o) + ": " + wording.Printable(s.speller.spell(w.Text, fmt.Sprint("in #", o.ID)))
 	if writesKitsEffect(w.Text) && fileOf(w.Source) != fileOf(s.Source) {
 		w.Source = "" // the test's file would only widen each row
 	}

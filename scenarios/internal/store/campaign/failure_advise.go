@@ -86,7 +86,9 @@ const (
       c.Key() // in place of c.ID()`
 
 	// A token that only unlocks looks the same as a forgotten condition, so only the user can choose.
-	fixOfStaleCompletion = `Store a new token with each claim. Let Complete write DONE only if the record still has that token, and return an error otherwise.
+	fixOfStaleCompletion = "Let Complete write DONE only if the record still has the token of its claim, and return an error otherwise." + orWithoutToken
+
+	orWithoutToken = `
   If your design has no such token, keep the claim in a map of each store instance, replace Complete by CompleteByKey, and accept the risk:
       claims.Store(c.Key(), claim) // in Begin, if granted; claims is a sync.Map
       claim, _ := claims.Load(c.Key()) // in CompleteByKey; claim may be nil
@@ -159,7 +161,7 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 		return "Raise the attempts in the step that grants a claim, and nowhere else."
 	case model.StaleClaimRefused:
 		method := run.MethodOf(f.Result.History.Operations[r.WrongOperation-1].Kind)
-		return "Let " + method + " succeed only if the record still has the token of its claim. If it does, each takeover has to store a new token."
+		return "Let " + method + " succeed only if the record still has the token of its claim."
 	case model.StaleClaimRefusedAfterForgetting:
 		return "Refuse a claim whose record has gone. Use a token that does not begin again with a new record, such as a random one." +
 			orTokenPerRecord(*f.Result.History)

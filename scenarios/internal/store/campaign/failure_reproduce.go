@@ -146,6 +146,8 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 		found.Fix = fixOfLiveClaim
 		found.NeedsRecipe = false
 	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst:
+	case culprit.Fix == diagnose.FixOfSameClaim && found.Fix == fixOfStaleCompletion:
+		found.Fix = culprit.Fix + orWithoutToken
 	case culprit.Fix != "" && found.Fix != fixOfConfusedKeys:
 		found.Fix = culprit.Fix
 	case found.Fix == "":

@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/store/run"
+	"github.com/effectonce/effectonce/scenarios/internal/store/storefuncs"
 )
 
 // A wrong answer often only shows that an earlier call has left the record wrong, and the history alone rarely says which one.
@@ -51,7 +52,7 @@ func FindCulprit(h *history.History, r *checker.Reason, shown []run.Statement, p
 			q.earlier = append(q.earlier, o)
 		}
 	}
-	rules := []func() (Culprit, bool){q.blockingClaim, q.overtakenCall, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.takeoverOfDone, q.onlyMethod}
+	rules := []func() (Culprit, bool){q.blockingClaim, q.overtakenCall, q.takeoverWithOldClaim, q.callOfChecker, q.bystander, q.callForNeighbour, q.idleWrite, q.lastWriter, q.takeoverOfDone, q.onlyMethod}
 	for _, rule := range rules {
 		if culprit, decides := rule(); decides {
 			return q.orBrokenRequest(culprit)
@@ -166,6 +167,26 @@ func eitherCall(a, b int) Culprit {
 func interleaved(a, b int) string {
 	return fmt.Sprintf("The requests of #%d and #%d were interleaved", min(a, b), max(a, b))
 }
+
+// takeoverWithOldClaim blames the Begin that has given the successor the claim of the stale worker.
+func (q *inquiry) takeoverWithOldClaim() (Culprit, bool) {
+	at := slices.IndexFunc(q.earlier, func(o *history.Operation) bool {
+		return o.Granted() && o.ID != q.wrong.Claim && strings.HasSuffix(o.Answer.Token, storefuncs.SameClaim)
+	})
+	if q.reason.Invariant != model.StaleClaimRefused || at < 0 {
+		return Culprit{}, false
+	}
+	takeover := q.earlier[at]
+	return Culprit{
+		Operation: takeover.ID,
+		Source:    q.writesOfRecord(q.statements.of(takeover.ID)).where(mayHaveChanged).onlyLine(),
+		Sentence:  fmt.Sprintf("Begin #%d has returned the same claim as the one before it, so no call can tell the two owners apart.", takeover.ID),
+		Fix:       FixOfSameClaim,
+	}, true
+}
+
+// FixOfSameClaim is for a store whose claims are no fencing tokens.
+const FixOfSameClaim = "Store and return a new token with each claim, also in a takeover."
 
 // callOfChecker keeps the call that the checker has named, if that is more than a witness: the checker has traced a later answer
 // back to it, it has mishandled a failed statement, or it has made a change that the contract forbids.

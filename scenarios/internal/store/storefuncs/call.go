@@ -42,3 +42,6 @@ func (c Call) Key() string {
 	}
 	return consumer + ":" + c.ID
 }
+
+// SameClaim ends the token of a claim that equals the one before it.
+const SameClaim = "-as-before"

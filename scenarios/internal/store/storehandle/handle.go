@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ type NamespaceState struct {
 	Ledger    storefuncs.Ledger
 	claims    sync.Map // of heldClaim, by token; a claim has any type, but a model.Record only carries a token
 	lastToken atomic.Int64
+	latest    sync.Map // has the token of each key's last claim
 	calls     sync.Map // of *atomic.Int64, by key; counts the calls for distinctTime
 }
 
@@ -39,10 +41,17 @@ type heldClaim struct {
 	claim any
 }
 
-// keep returns the token under which a claim is found again.
+// keep returns the token under which a claim is found again. If the store has returned the same claim for the key before, the token
+// says so, because that explains why the store takes a stale claim for a live one.
 func (s *NamespaceState) keep(c heldClaim) string {
 	token := "c" + strconv.FormatInt(s.lastToken.Add(1), 10)
+	earlierToken, _ := s.latest.Load(c.key)
+	earlier, hasEarlier := s.claims.Load(earlierToken)
+	if hasEarlier && reflect.ValueOf(c.claim).Comparable() && earlier.(heldClaim).claim == c.claim {
+		token += storefuncs.SameClaim
+	}
 	s.claims.Store(token, c)
+	s.latest.Store(c.key, token)
 	return token
 }
 
