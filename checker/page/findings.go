@@ -117,6 +117,9 @@ func (n *narrator) onlyAfterAck(own []checker.ToldEvent, name string) bool {
 	})
 }
 
+// inTheEnd begins the text about what the broker has in the end.
+const inTheEnd = "in the end, "
+
 // ends says where the message ended up.
 func (n *narrator) ends(own []checker.ToldEvent) (findings []finding) {
 	for i := range own {

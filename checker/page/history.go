@@ -21,7 +21,7 @@ const searchTime = 200 * time.Millisecond
 
 // ofHistory draws the calls of a store.
 func ofHistory(h *history.History, reasons []checker.Reason) *timeline {
-	t := &timeline{Lane: "w"}
+	t := &timeline{}
 	numbers := map[model.Key]int{}
 	for _, f := range h.Faults {
 		t.Faults = append(t.Faults, fault{readable(f.Name), readable(f.Detail), f.Worker, f.From, f.To})
@@ -33,9 +33,6 @@ func ofHistory(h *history.History, reasons []checker.Reason) *timeline {
 		c := call{
 			ID: e.ID, Worker: e.Worker, Kind: string(e.Kind), Call: e.Call, Return: e.Return, At: timeOf(h, e.Operation), Claim: e.Claim, Effects: max(e.Rows, 0),
 			Text: quoted.ReplaceAllStringFunc(h.PrintOperation(e.Operation), requote),
-		}
-		if c.At != nil {
-			c.ShownAt = new(int64(shownTime(h, time.Duration(*c.At))))
 		}
 		c.Answer, c.Outcome = answer(h, e.Operation)
 		if e.Unseen {
@@ -76,8 +73,7 @@ func timeOf(h *history.History, o *history.Operation) *int64 {
 	if at == model.NoInstant {
 		return nil
 	}
-	offset := int64(h.Offset(at))
-	return &offset
+	return new(int64(shownTime(h, h.Offset(at))))
 }
 
 // answer returns the answer in a few words, and whether the call was refused or its outcome is unknown.

@@ -3,7 +3,6 @@ package page
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"html"
 	"regexp"
@@ -178,9 +177,6 @@ func TestUnreadableHistoryIsReported(t *testing.T) {
 	if html := rendered(t, r); !strings.Contains(html, "model: history") {
 		t.Errorf("the page does not say that the history is unreadable:\n%s", html)
 	}
-	if trace, err := Trace(r); trace != nil || err != nil {
-		t.Errorf("the trace of an unreadable history is %q, %v", trace, err)
-	}
 }
 
 func TestEachInvariantHasTitle(t *testing.T) {
@@ -189,29 +185,5 @@ func TestEachInvariantHasTitle(t *testing.T) {
 		if of := title(&checker.Reason{Invariant: i.ID}); i.Kinds != nil && of == unknown { // without kinds it is of handlers, whose sentence is the title
 			t.Errorf("%s has no title", i.ID)
 		}
-	}
-}
-
-func TestTrace(t *testing.T) {
-	text, err := Trace(staleOwner(t, "m1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var trace struct{ TraceEvents []traceEvent }
-	if err := json.Unmarshal(text, &trace); err != nil {
-		t.Fatal(err)
-	}
-	var got []string
-	for _, e := range trace.TraceEvents {
-		got = append(got, fmt.Sprintf("%s %s %d at %g", e.Phase, e.Name, e.Thread, e.Time))
-	}
-	want := []string{
-		"X begin 100 at 0", "b lease of w1 100 at 0", "e lease of w1 100 at 3e+07",
-		"X begin 200 at 3e+07", "b lease of w2 200 at 3e+07", "e lease of w2 200 at 6e+07",
-		"X commit-effect 100 at 3.1e+07", "i effect 100 at 3.1000001e+07", "X commit-effect 200 at 3.1000002e+07", "i effect 200 at 3.1000003e+07",
-		"i fault: reply-lost 100 at 3e+07", "M thread_name 100 at 0", "M thread_name 200 at 0",
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }

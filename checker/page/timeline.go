@@ -5,18 +5,15 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
-	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/model/history"
 )
 
-// timeline is what the script draws of a store, and what a trace shows. Moments are numbers that order the calls and their answers.
+// timeline is what the script draws of a store. Moments are numbers that order the calls and their answers.
 // Times are nanoseconds since the start.
 type timeline struct {
-	Lane     string      `json:"lane"` // the word before the number of a worker
 	Messages []string    `json:"messages"`
 	Calls    []call      `json:"calls"`
 	Faults   []fault     `json:"faults,omitempty"`
-	Marks    []step      `json:"-"` // what happened outside of all calls
 	Records  []record    `json:"records,omitempty"`
 	States   []state     `json:"states,omitempty"`
 	Reasons  []reason    `json:"reasons"`
@@ -24,7 +21,7 @@ type timeline struct {
 	effects  map[int]int // by message
 }
 
-// call is one call of a store, or one delivery to a handler.
+// call is one call of a store.
 type call struct {
 	ID      int    `json:"id"`
 	Worker  int    `json:"worker"` // 0: the server
@@ -32,22 +29,13 @@ type call struct {
 	Message int    `json:"message,omitempty"` // from 1; 0: the call concerns all messages
 	Call    int64  `json:"call"`              // moments
 	Return  int64  `json:"return,omitempty"`  // 0: never
-	At      *int64 `json:"-"`                 // a time, if it is known
-	ShownAt *int64 `json:"at,omitempty"`      // the same on the page; a trace keeps the exact one
+	At      *int64 `json:"at,omitempty"`      // a time, if it is known
 	Answer  string `json:"answer"`
 	Outcome string `json:"outcome,omitempty"` // refused, unknown, or empty
 	Until   int64  `json:"until,omitempty"`   // the end of the lease that the call got
 	Claim   int    `json:"claim,omitempty"`   // the call that got the claim
 	Effects int    `json:"effects,omitempty"` // found for this call
 	Text    string `json:"text,omitempty"`    // its line in the history
-	Steps   []step `json:"-"`                 // of a delivery
-}
-
-// step is something that happened at one moment.
-type step struct {
-	Moment, At int64
-	Worker     int
-	Text       string
 }
 
 // fault is something that was broken on purpose.
@@ -83,25 +71,16 @@ type reason struct {
 	Right string `json:"right,omitempty"` // the right answer
 }
 
-// newTimeline reads the history in a report. It returns nil if there is none.
+// newTimeline reads the history of a store in a report. It returns nil if there is none.
 func newTimeline(r *checker.Report) (*timeline, error) {
-	var t *timeline
-	switch {
-	case r.History == "":
+	if r.History == "" {
 		return nil, nil
-	case deliverylog.IsLog(r.History):
-		l, err := deliverylog.Parse(r.History)
-		if err != nil {
-			return nil, err
-		}
-		return ofDeliveries(l), nil
-	default:
-		h, err := history.Parse(r.History)
-		if err != nil {
-			return nil, err
-		}
-		t = ofHistory(h, r.Reasons)
 	}
+	h, err := history.Parse(r.History)
+	if err != nil {
+		return nil, err
+	}
+	t := ofHistory(h, r.Reasons)
 	t.effects = map[int]int{}
 	for _, c := range t.Calls {
 		t.effects[c.Message] += c.Effects

@@ -21,7 +21,7 @@ function drawTimeline(view, from, to) {
   const ticks = plan.ticks.filter(tick => tick.x >= from && tick.x <= to);
   const grid = height => ticks.map(tick => item('grid', '', tick.x, 0, null, height));
   fill(view.part('ruler'), 30, [], ticks.map(tick => item('tick', tick.text, tick.x, 0)));
-  fill(view.part('lanes'), plan.height, lanes.map(lane => heading('', lane.worker ? data.lane + lane.worker : 'server', lane.bars + 10)),
+  fill(view.part('lanes'), plan.height, lanes.map(lane => heading('', lane.worker ? 'w' + lane.worker : 'server', lane.bars + 10)),
     [...grid(plan.height), ...lanes.map(lane => line(lane.y)), ...plan.items.filter(seen).flatMap(item => drawItem[item.type](item, view))]);
 
   const rows = [['record', plan.states, drawState], ['effects', plan.effects, drawEffect]].filter(([, items]) => items.length);

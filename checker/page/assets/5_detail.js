@@ -14,7 +14,7 @@ function fieldsOf(text) {
 
 function showDetail(view) {
   const { chosen: call, shown, data } = view, at = shown.indexOf(call), message = data.messages[call.message - 1];
-  const where = [call.worker && data.lane + call.worker, call.at != null && 'at ' + duration(call.at)].filter(Boolean).join(' ');
+  const where = [call.worker && 'w' + call.worker, call.at != null && 'at ' + duration(call.at)].filter(Boolean).join(' ');
   const step = (n, label, text) => make('button', {
     type: 'button', disabled: !shown[at + n], onclick: () => view.choose(shown[at + n]), 'aria-label': label,
   }, text);

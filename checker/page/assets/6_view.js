@@ -20,7 +20,7 @@ function openView(data, prefix) {
 
   const option = (label, value) => make('option', { value }, label);
   const workers = [...new Set(data.calls.map(call => call.worker))].filter(Boolean).sort((a, b) => a - b);
-  worker.append(option('All workers', ''), ...workers.map(n => option(data.lane + n, n)));
+  worker.append(option('All workers', ''), ...workers.map(n => option('w' + n, n)));
   kind.append(option('All kinds', ''), ...[...new Set(data.calls.map(call => call.kind))].sort().map(name => option(name, name)));
   const scopes = [['story', 'This failure', story.size], ['all', 'All calls', data.calls.length]].map(([name, label, count]) =>
     make('button', { type: 'button', value: name, onclick: () => filter({ scope: name }) }, `${label} `, make('span', {}, count.toLocaleString('en'))));

@@ -31,7 +31,7 @@ func TestPage(t *testing.T) {
 		"opens at the wrong call": opensAtWrongCall, "steps with keys": stepsWithKeys, "links to calls": linksToCalls, "filters": filters, "copies": copies,
 		"hostile id": hostileID, "light and dark": lightAndDark, "many calls": manyCalls, "deliveries": deliveries, "lost offset": lostOffset,
 		"other connection": otherConnection, "long statement": longStatement, "whole log": wholeLog, "without scripts": withoutScripts,
-		"print": prints, "trace": traceIsRead, "all histories": allHistories,
+		"print": prints, "all histories": allHistories,
 		"rows lead to steps": rowsLeadToSteps, "accepted row": acceptedRow, "keys move one timeline": keysMoveOneTimeline,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, ctx) })

@@ -25,7 +25,6 @@ const (
 	hashesFile  = "distinct-plans.bin" // of a shard
 	reportFile  = "report.json"
 	pageFile    = "report.html"
-	traceFile   = "trace.json"
 
 	commandsFile = "commands.txt" // only if a test has found a violation
 	scriptFile   = "again.sh"     // only if a test has a plan to run again
@@ -114,7 +113,7 @@ func write(r *checker.Report, c *config.Config, f *runfolder.Folder) error {
 		}
 		r.Files = append(r.Files, filepath.Join(f.Path, commandsFile))
 	}
-	return errors.Join(writeForPeople(r, f), writeReport(r, f))
+	return errors.Join(writePage(r, f), writeReport(r, f))
 }
 
 func writeReport(r *checker.Report, f *runfolder.Folder) error {
@@ -126,21 +125,15 @@ func writeReport(r *checker.Report, f *runfolder.Folder) error {
 	return f.Write(reportFile, append(text, '\n'))
 }
 
-// writeForPeople writes the page, and the trace if there is a history.
-func writeForPeople(r *checker.Report, f *runfolder.Folder) error {
-	for file, render := range map[string]func(*checker.Report) ([]byte, error){pageFile: page.HTML, traceFile: page.Trace} {
-		text, err := render(r)
-		if err != nil {
-			return fmt.Errorf("scenarios: write %s: %w", file, err)
-		}
-		if text == nil {
-			continue
-		}
-		if err := f.Write(file, text); err != nil {
-			return err
-		}
-		r.Files = append(r.Files, filepath.Join(f.Path, file))
+func writePage(r *checker.Report, f *runfolder.Folder) error {
+	text, err := page.HTML(r)
+	if err != nil {
+		return fmt.Errorf("scenarios: write %s: %w", pageFile, err)
 	}
+	if err := f.Write(pageFile, text); err != nil {
+		return err
+	}
+	r.Files = append(r.Files, filepath.Join(f.Path, pageFile))
 	return nil
 }
 
@@ -158,7 +151,7 @@ func End(r *checker.Report, store string, failed error, c *config.Config, keepFa
 		last.Withdrawn = r.Withdrawn
 	}
 	err := write(last, c, c.Folder)
-	for _, file := range []string{planFile, historyFile, outputFile, traceFile, commandsFile, scriptFile} {
+	for _, file := range []string{planFile, historyFile, outputFile, commandsFile, scriptFile} {
 		if path := filepath.Join(c.Folder.Path, file); err == nil && !slices.Contains(last.Files, path) {
 			_ = os.Remove(path) // it is of a violation that was taken back, and the gate would judge it
 		}

@@ -60,13 +60,13 @@ func TestOutFolderHasPlanHistoryAndReport(t *testing.T) {
 	t.Setenv("EFFECTONCE_OUT", "") // it would override the option
 	dir := t.TempDir()
 	r := testharness.Explore(t, testharness.Broken(flawed.DoneForgotten), scenarios.Out(dir), scenarios.Only(scenarios.Stepped), scenarios.Seed(3))
-	for _, name := range []string{"plan.txt", "history.txt", "report.json", "report.html", "trace.json"} {
+	for _, name := range []string{"plan.txt", "history.txt", "report.json", "report.html"} {
 		text, err := os.ReadFile(filepath.Join(filepath.Dir(r.Files[0]), name))
 		if err != nil || len(text) == 0 {
 			t.Errorf("%s: %d bytes, %v", name, len(text), err)
 		}
 	}
-	if len(r.Files) != 5 {
+	if len(r.Files) != 4 {
 		t.Errorf("the report names the files %v", r.Files)
 	}
 	passed := testharness.Explore(t, testharness.Memory(), scenarios.Out(dir), scenarios.Only(scenarios.Stepped), scenarios.Plans(100))
