@@ -11,60 +11,27 @@ func (p *Plan) Hash() uint64 {
 }
 
 func (s *Step) mixInto(h uint64) uint64 {
-	cancelled := 0
-	if s.Cancelled {
-		cancelled = 1
+	var flags uint64
+	for bit, isSet := range [...]bool{
+		s.Cancelled, s.TimedOut, s.Shared, s.OtherPayload, s.SkipsIncidental,
+		s.Lockstep, s.HitsRetries, s.InRealTime, s.HoldsNext, s.Stepwise,
+	} {
+		if isSet {
+			flags |= 1 << bit
+		}
 	}
-	if s.TimedOut {
-		h = HashText(h, "timed out")
-	}
-	if s.Shared {
-		h = HashText(h, "shared")
-	}
-	if s.OtherPayload {
-		h = HashText(h, "other payload")
-	}
-	if s.Messages > 0 {
-		h = mixed(h, uint64(s.Messages))
-	}
-	if s.Statement > 0 {
-		h = mixed(HashText(h, "statement"), uint64(s.Statement))
-	}
-	if s.Sent.Kind != "" {
-		h = HashText(h, s.Sent.String())
-	}
-	if s.SkipsIncidental {
-		h = HashText(h, "skips incidental")
-	}
-	if s.Lockstep {
-		h = HashText(h, "lockstep")
-	}
-	if s.FailedEffect > 0 {
-		h = mixed(HashText(h, "failed effect"), uint64(s.FailedEffect))
-	}
-	if s.When != "" {
-		h = HashText(HashText(h, "when"), string(s.When))
-	}
-	if s.HitsRetries {
-		h = HashText(h, "hits retries")
-	}
-	if s.Renewal != "" {
-		h = HashText(HashText(h, "renewal"), string(s.Renewal))
-	}
-	if s.InRealTime {
-		h = HashText(h, "in real time")
-	}
-	if s.HoldsNext {
-		h = HashText(h, "holds next")
-	}
-	if s.Stepwise {
-		h = HashText(h, "stepwise")
-	}
-	for _, n := range [...]int{s.Worker, s.Key, s.Batch, s.Delivery, s.Nonce, s.Request, s.Commands, s.Held, cancelled, s.Round, s.Rounds, s.Partition} {
+	h = mixed(h, flags)
+	for _, n := range [...]int{
+		s.Worker, s.Key, s.Batch, s.Delivery, s.Nonce, s.Request, s.Commands, s.Held,
+		s.Round, s.Rounds, s.Partition, s.Messages, s.Statement, s.FailedEffect,
+	} {
 		h = mixed(h, uint64(n))
 	}
 	h = mixed(mixed(mixed(h, uint64(s.Lease)), uint64(s.By)), uint64(s.Effect))
-	for _, word := range [...]string{string(s.Verb), string(s.Claim), string(s.Reason), string(s.Result), string(s.Fault), string(s.Point), string(s.Guard)} {
+	for _, word := range [...]string{
+		string(s.Verb), string(s.Claim), string(s.Reason), string(s.Result), string(s.Fault),
+		string(s.Point), string(s.Guard), string(s.When), string(s.Renewal), s.Sent.String(),
+	} {
 		h = HashText(h, word)
 	}
 	return h

@@ -33,7 +33,7 @@ func TestEachFieldChangesHash(t *testing.T) {
 // Shards of one campaign compare the hashes of their plans.
 func TestHashIsSameInEveryProcess(t *testing.T) {
 	p := plan.Plan{Zones: []int{0, 3600}, Steps: []plan.Step{{Worker: 1, Verb: "begin", Key: 1}}}
-	const want = 11521685846633097997
+	const want = 8673596586737094074
 	if h := p.Hash(); h != want {
 		t.Errorf("the hash is %d, want %d", h, uint64(want))
 	}
