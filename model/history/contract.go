@@ -16,80 +16,57 @@ type contractField struct {
 	parse func(*model.Contract, string) error
 }
 
-func duration(name string, field func(*model.Contract) *time.Duration) contractField {
+// valued is a field that can have any value of its type.
+func valued[T comparable](name string, field func(*model.Contract) *T, format func(T) string, parse func(string) (T, error)) contractField {
 	return contractField{name, func(c model.Contract) string {
-		if d := *field(&c); d != 0 {
-			return d.String()
+		var zero T
+		if value := *field(&c); value != zero {
+			return format(value)
 		}
 		return ""
 	}, func(c *model.Contract, s string) (err error) {
-		*field(c), err = time.ParseDuration(s)
+		*field(c), err = parse(s)
 		return err
 	}}
+}
+
+func duration(name string, field func(*model.Contract) *time.Duration) contractField {
+	return valued(name, field, time.Duration.String, time.ParseDuration)
 }
 
 func number(name string, field func(*model.Contract) *int) contractField {
-	return contractField{name, func(c model.Contract) string {
-		if n := *field(&c); n != 0 {
-			return strconv.Itoa(n)
-		}
-		return ""
-	}, func(c *model.Contract, s string) (err error) {
-		*field(c), err = strconv.Atoi(s)
-		return err
-	}}
+	return valued(name, field, strconv.Itoa, strconv.Atoi)
 }
 
-func word(name, value string, field func(*model.Contract) *bool) contractField {
+// word is a field that has one value besides zero. That value is printed as text.
+func word[T comparable](name, text string, value T, field func(*model.Contract) *T) contractField {
 	return contractField{name, func(c model.Contract) string {
-		if *field(&c) {
-			return value
+		if *field(&c) == value {
+			return text
 		}
 		return ""
 	}, func(c *model.Contract, s string) error {
-		if s != value {
-			return fmt.Errorf("%q is not %q", s, value)
+		if s != text {
+			return fmt.Errorf("%q is not %q", s, text)
 		}
-		*field(c) = true
+		*field(c) = value
 		return nil
 	}}
 }
 
 func flag(name string, field func(*model.Contract) *bool) contractField {
-	return word(name, "yes", field)
+	return word(name, "yes", true, field)
 }
 
 func contractFields() []contractField {
 	return []contractField{
-		{"clock", func(c model.Contract) string {
-			if c.Clock == model.ServerClock {
-				return "server"
-			}
-			return ""
-		}, func(c *model.Contract, s string) error {
-			if s != "server" {
-				return fmt.Errorf("%q is not \"server\"", s)
-			}
-			c.Clock = model.ServerClock
-			return nil
-		}},
+		word("clock", "server", model.ServerClock, func(c *model.Contract) *model.Clock { return &c.Clock }),
 		duration("clock-error", func(c *model.Contract) *time.Duration { return &c.ClockError }),
 		duration("precision", func(c *model.Contract) *time.Duration { return &c.Precision }),
 		duration("min-lease", func(c *model.Contract) *time.Duration { return &c.MinLease }),
 		duration("window", func(c *model.Contract) *time.Duration { return &c.Window }),
 		duration("redelivery", func(c *model.Contract) *time.Duration { return &c.Redelivery }),
-		{"retention", func(c model.Contract) string {
-			if c.Retention == model.ByItself {
-				return "by-itself"
-			}
-			return ""
-		}, func(c *model.Contract, s string) error {
-			if s != "by-itself" {
-				return fmt.Errorf("%q is not \"by-itself\"", s)
-			}
-			c.Retention = model.ByItself
-			return nil
-		}},
+		word("retention", "by-itself", model.ByItself, func(c *model.Contract) *model.Retention { return &c.Retention }),
 		flag("no-lease", func(c *model.Contract) *bool { return &c.NoLease }),
 		flag("lease-is-record", func(c *model.Contract) *bool { return &c.LeaseIsRecord }),
 		flag("refuses-late", func(c *model.Contract) *bool { return &c.RefusesLate }),
@@ -113,15 +90,7 @@ func contractFields() []contractField {
 		flag("expires-in-prune", func(c *model.Contract) *bool { return &c.ExpiresInPrune }),
 		flag("purges-failed", func(c *model.Contract) *bool { return &c.PurgesFailed }),
 		flag("shared-namespace", func(c *model.Contract) *bool { return &c.SharedNamespace }),
-		{"completes-by-key", func(c model.Contract) string {
-			if c.CompletesByKey == "" {
-				return ""
-			}
-			return strconv.Quote(c.CompletesByKey)
-		}, func(c *model.Contract, s string) (err error) {
-			c.CompletesByKey, err = textfile.Unquote(s)
-			return err
-		}},
+		valued("completes-by-key", func(c *model.Contract) *string { return &c.CompletesByKey }, strconv.Quote, textfile.Unquote),
 	}
 }
 
