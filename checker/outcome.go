@@ -81,16 +81,11 @@ func (r *Report) exceptWithdrawn() string {
 // Checked lists the invariants that the run was to check, and those that it found violated.
 func (r *Report) Checked() []model.InvariantID {
 	var ids []model.InvariantID
-	add := func(id model.InvariantID) {
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
 	switch {
 	case r.Scenario == relayScenario:
 		ids = []model.InvariantID{model.NoLostEffect, model.NoPhantomEvent, model.EventIDKept, model.EveryMessageEnds}
 		if slices.Contains(r.Facts, OrderPerKey) {
-			add(model.KeyOrderKept)
+			ids = append(ids, model.KeyOrderKept)
 		}
 	case r.OfHandler() && slices.Contains(r.Facts, RepeatsAccepted):
 		ids = []model.InvariantID{model.NoLostEffect, model.EveryMessageEnds}
@@ -100,12 +95,12 @@ func (r *Report) Checked() []model.InvariantID {
 		for _, i := range model.Invariants() {
 			isUnchecked := slices.ContainsFunc(r.Unchecked, func(u UncheckedInvariant) bool { return u.Invariant == i.ID })
 			if i.Kinds != nil && !isUnchecked {
-				add(i.ID)
+				ids = append(ids, i.ID)
 			}
 		}
 	}
 	for i := range r.Reasons {
-		add(r.Reasons[i].Invariant)
+		ids = wording.AppendNew(ids, r.Reasons[i].Invariant)
 	}
 	return ids
 }

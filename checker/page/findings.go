@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -70,9 +71,7 @@ func (n *narrator) counted(own []checker.ToldEvent) (findings []finding) {
 		default:
 			continue
 		}
-		if !slices.Contains(names, e.Detail) {
-			names = append(names, e.Detail)
-		}
+		names = wording.AppendNew(names, e.Detail)
 	}
 	isEvent := first(own, deliverylog.OfKind) >= 0
 	if names == nil && !isEvent && first(n.told, deliverylog.ResultMatches, deliverylog.ResultShort, deliverylog.ResultBeyond) < 0 {
@@ -151,9 +150,7 @@ func (n *narrator) ends(own []checker.ToldEvent) (findings []finding) {
 		if isWrongOnlyIfLost && n.reason.Invariant != model.NoLostEffect {
 			continue
 		}
-		if !slices.Contains(findings, f) {
-			findings = append(findings, f)
-		}
+		findings = wording.AppendNew(findings, f)
 	}
 	return findings
 }

@@ -69,11 +69,7 @@ func shortfalls(r *checker.Report) (s section) {
 			s.Note = "scenarios.Complete() or EFFECTONCE_COMPLETE=1 takes the time for the plans that are missing."
 		}
 	}
-	for _, doubt := range r.Doubts {
-		if !slices.Contains(all, doubt) {
-			all = append(all, doubt)
-		}
-	}
+	all = wording.AppendNew(all, r.Doubts...)
 	if len(all) == 0 {
 		return section{}
 	}
@@ -111,12 +107,8 @@ func matrix(r *checker.Report) section {
 			s.Note = "Each effect in a column without * must happen exactly once. The others are only measured. " + enough +
 				" Under unique-key, forward-only and idempotency-key, the receiver drops the duplicates, and not the store."
 		}
-		if !slices.Contains(modes, mode) {
-			modes = append(modes, mode)
-		}
-		if !slices.Contains(classes, m.FaultClass) {
-			classes = append(classes, m.FaultClass)
-		}
+		modes = wording.AppendNew(modes, mode)
+		classes = wording.AppendNew(classes, m.FaultClass)
 		c := cell{Text: m.Verdict(), Class: "mute"}
 		if m.Lost+m.Extra > 0 {
 			c.Class = "new"
@@ -162,12 +154,8 @@ func notChecked(r *checker.Report) section {
 	var reasons []string
 	names := map[string][]string{}
 	add := func(why, name string) {
-		if !slices.Contains(reasons, why) {
-			reasons = append(reasons, why)
-		}
-		if !slices.Contains(names[why], name) {
-			names[why] = append(names[why], name)
-		}
+		reasons = wording.AppendNew(reasons, why)
+		names[why] = wording.AppendNew(names[why], name)
 	}
 	for i := range r.Matrix {
 		if m := &r.Matrix[i]; m.NotTried != "" {

@@ -5,6 +5,7 @@ package wording
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -141,14 +142,14 @@ func Grouped(n int) string {
 	return fmt.Sprintf("%s,%03d", Grouped(n/1000), n%1000)
 }
 
-// AppendNew appends a text unless the list has it already.
-func AppendNew(all []string, s string) []string {
-	for _, known := range all {
-		if known == s {
-			return all
+// AppendNew appends the values that the list lacks.
+func AppendNew[T comparable](all []T, more ...T) []T {
+	for _, value := range more {
+		if !slices.Contains(all, value) {
+			all = append(all, value)
 		}
 	}
-	return append(all, s)
+	return all
 }
 
 // LineToAccept returns the Go code with which a test accepts a risk.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // merge adds up all shards of one test. The sum equals the report of one run with all their plans, because each shard draws other
@@ -45,17 +46,17 @@ func merge(shards []input) input {
 			}
 			r.Toxics[name] += n
 		}
-		r.HandWritten = appendNew(r.HandWritten, one.HandWritten...)
-		r.NotReached = appendNew(r.NotReached, one.NotReached...)
-		r.RuledOut = appendNew(r.RuledOut, one.RuledOut...)
-		r.Doubts = appendNew(r.Doubts, one.Doubts...)
+		r.HandWritten = wording.AppendNew(r.HandWritten, one.HandWritten...)
+		r.NotReached = wording.AppendNew(r.NotReached, one.NotReached...)
+		r.RuledOut = wording.AppendNew(r.RuledOut, one.RuledOut...)
+		r.Doubts = wording.AppendNew(r.Doubts, one.Doubts...)
 		r.KeepEvidence(&checker.Report{Withdrawn: one.Withdrawn})
-		r.Gaps = appendNew(r.Gaps, one.Gaps...)
-		r.Observed = appendNew(r.Observed, one.Observed...)
+		r.Gaps = wording.AppendNew(r.Gaps, one.Gaps...)
+		r.Observed = wording.AppendNew(r.Observed, one.Observed...)
 		r.HasUnstatedCap = r.HasUnstatedCap || one.HasUnstatedCap
 		addAccepted(r, one.Accepted)
-		r.Stated = appendNew(r.Stated, one.Stated...)
-		r.Facts = appendNew(r.Facts, one.Facts...)
+		r.Stated = wording.AppendNew(r.Stated, one.Stated...)
+		r.Facts = wording.AppendNew(r.Facts, one.Facts...)
 		r.Table = r.Table.Add(one.Table...)
 		addUnchecked(r, one.Unchecked)
 		addMatrix(r, one.Matrix)
@@ -74,7 +75,7 @@ func addSituations(r *checker.Report, shards []input) {
 	for i := range shards {
 		for _, name := range shards[i].report.MissedSituations {
 			if r.Reached[name] == 0 {
-				r.MissedSituations = appendNew(r.MissedSituations, name)
+				r.MissedSituations = wording.AppendNew(r.MissedSituations, name)
 			}
 		}
 		for _, b := range shards[i].report.Bounds {
@@ -180,15 +181,6 @@ func addCoverage(shards []input) *checker.Coverage {
 			if row := &all.Rows[i]; row.Operation == place.Operation && row.State == place.State {
 				row.Covered++
 			}
-		}
-	}
-	return all
-}
-
-func appendNew[T comparable](all []T, more ...T) []T {
-	for _, s := range more {
-		if !slices.Contains(all, s) {
-			all = append(all, s)
 		}
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // invariants says what a team can promise of each store. Tests with the same invariants share an item. A violation ends its run
@@ -19,8 +20,8 @@ func invariants(rows []row) (items []string) {
 			continue
 		}
 		list := strings.Join(lines, "\n  - ")
-		lists = appendNew(lists, list)
-		tests[list] = appendNew(tests[list], w.name())
+		lists = wording.AppendNew(lists, list)
+		tests[list] = wording.AppendNew(tests[list], w.name())
 	}
 	for _, list := range lists {
 		items = append(items, strings.Join(tests[list], "; ")+"\n  - "+list)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 )
 
 // gaps lists what a report's verdict does not cover, apart from whole invariants.
@@ -23,7 +24,7 @@ func (w *row) gaps() []string {
 		if slices.ContainsFunc(r.Matrix, triedSameClass) {
 			what += " with the effect mode " + c.EffectMode
 		}
-		gaps = appendNew(gaps, what+": "+c.NotTried)
+		gaps = wording.AppendNew(gaps, what+": "+c.NotTried)
 	}
 	if c := r.Coverage; c != nil && c.Covered < c.Places {
 		gaps = append(gaps, fmt.Sprintf("no fault hit %d of %d places; the report lists them", c.Places-c.Covered, c.Places))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -175,7 +176,7 @@ func (r *result) adviceFor(store string) string {
 	var names []string
 	for i := range r.rows {
 		if !r.rows[i].isOutdated {
-			names = appendNew(names, strconv.Quote(r.rows[i].report.Store))
+			names = wording.AppendNew(names, strconv.Quote(r.rows[i].report.Store))
 		}
 	}
 	if len(names) == 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -42,7 +43,7 @@ const shownSeeds = 3
 func (w *row) seedsCell() string {
 	seeds := []string{strconv.FormatUint(w.report.Seed, 10)}
 	for i := range w.repeats {
-		seeds = appendNew(seeds, strconv.FormatUint(w.repeats[i].report.Seed, 10))
+		seeds = wording.AppendNew(seeds, strconv.FormatUint(w.repeats[i].report.Seed, 10))
 	}
 	if more := len(seeds) - shownSeeds; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(seeds[:shownSeeds], ", "), more)

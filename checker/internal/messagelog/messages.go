@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
@@ -311,9 +312,7 @@ func (m *Message) note(e *deliverylog.Event) {
 	case deliverylog.HandlerError:
 		m.LastError = e.Detail
 	case deliverylog.EffectExpected:
-		if !slices.Contains(m.Expected, e.Detail) {
-			m.Expected = append(m.Expected, e.Detail)
-		}
+		m.Expected = wording.AppendNew(m.Expected, e.Detail)
 	case deliverylog.ResultMatches, deliverylog.ResultShort, deliverylog.ResultBeyond:
 		if m.Result == nil || m.Result.What == deliverylog.ResultMatches {
 			m.Result = e
