@@ -21,11 +21,10 @@ type part struct {
 	Prefix string // see [chapter.Prefix]
 }
 
-// sentence is a line below the headline. More unfolds below it.
+// sentence is a line below the headline.
 type sentence struct {
 	Label string
 	Parts []part
-	More  []string
 }
 
 // tagOf says in a word what the page is about.
@@ -157,7 +156,7 @@ func why(r *checker.Report) []sentence {
 		}
 		all = append(all, labelled("The log shows", w.Shows)...)
 	}
-	return append(all, also(r)...)
+	return all
 }
 
 // remedy says what mends a violation.
@@ -191,26 +190,6 @@ func labelled(label, text string) []sentence {
 }
 
 func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
-
-// also lists the other failures of a run, such as "lost when a worker crashed", by their first words.
-func also(r *checker.Report) (all []sentence) {
-	for _, text := range r.Also {
-		wrong, situation, found := strings.Cut(visible(text), " when ")
-		if !found {
-			wrong, situation = "wrong", visible(text)
-		}
-		i := slices.IndexFunc(all, func(s sentence) bool { return s.Label == wrong })
-		if i < 0 {
-			i = len(all)
-			all = append(all, sentence{Label: wrong})
-		}
-		all[i].More = append(all[i].More, situation)
-	}
-	for i := range all {
-		all[i].Label = fmt.Sprintf("Also %s in %s", all[i].Label, count(len(all[i].More), "other situation", "other situations"))
-	}
-	return all
-}
 
 // linked makes links of the numbers of calls, such as #3.
 func linked(text string) []part {

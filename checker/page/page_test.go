@@ -65,16 +65,12 @@ func TestPageSaysWhatWentWrong(t *testing.T) {
 	}
 }
 
-func TestPageNamesCommandAndOtherFailures(t *testing.T) {
+func TestPageNamesCommand(t *testing.T) {
 	r := staleOwner(t, "m1")
-	r.RunAgain, r.Also = "go test", []string{"lost when it rained", "doubled when it snowed", "lost when it hailed"}
-	html := rendered(t, r)
-	for _, want := range []string{
-		"Run this failure again:", "<summary>Also lost in 2 other situations</summary><ul><li>it rained</li><li>it hailed</li></ul>", "<summary>Also doubled in 1 other situation</summary>",
-	} {
-		if !strings.Contains(html, want) {
-			t.Errorf("the page lacks %q", want)
-		}
+	r.RunAgain = "go test"
+	const want = "Run this failure again:"
+	if !strings.Contains(rendered(t, r), want) {
+		t.Errorf("the page lacks %q", want)
 	}
 }
 
@@ -119,7 +115,7 @@ func TestPageOfPartialPassHasEverything(t *testing.T) {
 func TestHostileTextsStayText(t *testing.T) {
 	for _, id := range []string{`"><img src=x onerror=alert(1)>`, `</script><script>alert(1)</script>`, "<!--", "{{.}}", "\u202e\x00\xff"} {
 		r := staleOwner(t, id)
-		r.Store, r.Test, r.Also = id, id, []string{id}
+		r.Store, r.Test = id, id
 		html := rendered(t, r)
 		if n := strings.Count(html, "<script"); n != 2 {
 			t.Errorf("%q: the page has %d scripts, want the data and the code", id, n)

@@ -46,7 +46,7 @@ func chaptersOf(row checker.Row, findings, risks []*chapter) []*chapter {
 	if len(ofRow) > 0 || !isRed(row) {
 		return ofRow
 	}
-	// A finding names only the row of its first reason, and in the report of an earlier release it names none.
+	// A finding names only the row of its first reason.
 	withSteps := having(findings, func(c *chapter) bool { return len(c.reasons) > 0 || c.Steps != "" })
 	if len(withSteps) == 1 {
 		return withSteps
@@ -58,16 +58,12 @@ func chaptersOf(row checker.Row, findings, risks []*chapter) []*chapter {
 	return atSource
 }
 
-// hasSource and hasHarm read the text of the steps, too, because a further finding of an earlier release has nothing else.
 func (c *chapter) hasSource(source string) bool {
-	isInReasons := slices.ContainsFunc(c.reasons, func(r checker.Reason) bool { return r.Source == source })
-	isInSteps := strings.Contains(strings.ReplaceAll(c.Steps, "\n", " "), "Look at "+source+" ")
-	return source != "" && (isInReasons || isInSteps)
+	return source != "" && slices.ContainsFunc(c.reasons, func(r checker.Reason) bool { return r.Source == source })
 }
 
 func (c *chapter) hasHarm(harm string) bool {
-	isInReasons := slices.ContainsFunc(c.reasons, func(r checker.Reason) bool { return r.Wrong == harm })
-	return isInReasons || strings.HasPrefix(c.Steps, harm+":")
+	return slices.ContainsFunc(c.reasons, func(r checker.Reason) bool { return r.Wrong == harm })
 }
 
 func having(all []*chapter, keeps func(*chapter) bool) []*chapter {

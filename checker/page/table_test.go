@@ -10,8 +10,8 @@ import (
 	"github.com/effectonce/effectonce/checker"
 )
 
-// Up to release 8, a finding names no row, and only the first one has reasons.
-func TestRowOfOldReportLeadsToItsFinding(t *testing.T) {
+// If no finding names a row, the source and the harm of the reasons decide.
+func TestUnnamedRowLeadsToItsFinding(t *testing.T) {
 	text, err := os.ReadFile("testdata/wrapper_with_findings.json")
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +27,6 @@ func TestRowOfOldReportLeadsToItsFinding(t *testing.T) {
 		want[f.When] = []link{{"finding-" + number, "Finding " + number}}
 		f.When = ""
 		f.Result = ""
-		f.Evidence = nil
 	}
 	findings, err := chaptersOfFindings(&r)
 	if err != nil {

@@ -206,7 +206,6 @@ func lostOffset(t *testing.T, ctx context.Context) {
 	p.want(headline, "When the handler failed at a message, the loop committed past offset 1, which had failed.")
 	p.want(texts("#story .wrong .event"), "wrong commits past offset 2: this passes offset 1, which had failed")
 	p.want(texts("#story th"), "time|consumer 1")
-	p.want(`document.querySelector('header details').textContent`, "Also lost in 2 other situationsit rainedit snowed")
 	p.wantNoProblems()
 }
 

@@ -72,7 +72,7 @@ end 8
 
 // lost is the report of a loop that goes on after an error.
 func lost(t *testing.T) *checker.Report {
-	r := ofDeliveries(t, `effectonce deliveries 1
+	return ofDeliveries(t, `effectonce deliveries 1
 handler "payments"
 scene "the handler failed at a message"
 advice ""
@@ -90,8 +90,6 @@ lease 500ms
 9ms m1 delivery=0 w0 ends-passed 0/1
 end 10
 `)
-	r.Also = []string{"lost when it rained", "lost when it snowed"}
-	return r
 }
 
 // recorded is the report of a real failure, whose log is in the page's testdata.
