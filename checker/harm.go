@@ -7,18 +7,6 @@ import (
 
 // This file finds what may have gone wrong in a run that passed.
 
-// ExcusesHarm reports whether a plan may have gone wrong although the run passed, for example under an accepted risk or a waiver.
-func (r *Report) ExcusesHarm() bool {
-	if len(r.Doubts)+len(r.Withdrawn)+len(r.Accepted)+len(r.Waivers) > 0 {
-		return true
-	}
-	if slices.Contains(r.Facts, RepeatsAccepted) && r.Counts.Unavoidable > 0 {
-		return true
-	}
-	brokeUncheckedInvariant := slices.ContainsFunc(r.Unchecked, func(u UncheckedInvariant) bool { return u.Broken > 0 })
-	return brokeUncheckedInvariant || mayHaveLostData(r) || r.HasUnstatedCap
-}
-
 // neededRisk reports whether a message has passed only because the test accepts a risk.
 func neededRisk(r *Report) bool {
 	return slices.ContainsFunc(r.Accepted, func(risk AcceptedRisk) bool { return risk.Steps != "" })

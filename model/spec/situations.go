@@ -63,9 +63,6 @@ func (m Situations) Names() []string {
 	return names
 }
 
-// AllSituations returns the set of all situations.
-func AllSituations() Situations { return situationsEnd - 1 }
-
 // Reached returns the situations that an operation reaches on a record in state s.
 func (r *Rules) Reached(s KeyState, e *Event) Situations {
 	var m Situations

@@ -110,11 +110,3 @@ func TierNamed(name string) Tier {
 	}
 	return Tier(name)
 }
-
-// ClassNamed returns the fault class with a name, which may be an old one.
-func ClassNamed(name string) FaultClass {
-	if word, old := oldNames()["class="+name]; old {
-		name = strings.TrimPrefix(word, "class=")
-	}
-	return FaultClass(name)
-}

@@ -217,8 +217,10 @@ func TestEffectCountKnowsNamesOfPlans(t *testing.T) {
 		}
 	}
 	for _, class := range []plan.FaultClass{plan.ClassServerCrash, plan.ClassServerRestart, plan.ClassFailover} {
-		r := checker.Report{Facts: []string{"loses-on-crash=yes"}, Scope: &checker.Scope{FaultClasses: []string{string(class)}}}
-		if !r.ExcusesHarm() {
+		r := passByKey()
+		r.Facts = []string{"loses-on-crash=yes"}
+		r.Scope = &checker.Scope{FaultClasses: []string{string(class)}}
+		if !strings.Contains(strings.Join(r.EffectCount(), " "), "except under LosesOnCrash") {
 			t.Errorf("%s cannot lose data", class)
 		}
 	}
