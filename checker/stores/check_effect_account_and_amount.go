@@ -24,6 +24,7 @@ func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *ch
 			calls[e.Effect.ID], last[e.Key] = e, e
 		}
 	}
+	const wrong = "the ledger has another effect"
 	for _, row := range h.Effects {
 		e := calls[row.Effect.ID]
 		switch {
@@ -32,18 +33,22 @@ func wrongEffect(h *history.History, rules *spec.Rules, events []spec.Event) *ch
 		case e == nil && last[row.Key] == nil:
 			continue // the ledger also holds messages of other histories in the same namespace
 		case e == nil:
-			return effectReason(last[row.Key], events, fmt.Sprintf("The ledger contains the effect %q, but no call committed it.", row.Effect.ID))
+			sentence := fmt.Sprintf("The ledger contains the effect %q, but no call committed it.", row.Effect.ID)
+			return reasonAt(last[row.Key], events, model.BalanceKept, wrong, sentence)
 		}
-		return effectReason(e, events, fmt.Sprintf("Operation #%d committed the effect %q with amount %d on account %q, but the ledger has amount %d on account %q for %v.",
-			e.ID, e.Effect.ID, e.Effect.Amount, e.Effect.Account, row.Effect.Amount, row.Effect.Account, row.Key))
+		sentence := fmt.Sprintf("Operation #%d committed the effect %q with amount %d on account %q, but the ledger has amount %d on account %q for %v.",
+			e.ID, e.Effect.ID, e.Effect.Amount, e.Effect.Account, row.Effect.Amount, row.Effect.Account, row.Key)
+		return reasonAt(e, events, model.BalanceKept, wrong, sentence)
 	}
 	return nil
 }
 
-func effectReason(e *spec.Event, events []spec.Event, sentence string) *checker.Reason {
+// reasonAt returns the reason for a violation that one call shows.
+func reasonAt(e *spec.Event, events []spec.Event, id model.InvariantID, wrong, sentence string) *checker.Reason {
 	found := &violation{key: e.Key, event: e}
-	r := newReason(model.BalanceKept, found)
-	r.Sentence, r.Wrong = sentence, "the ledger has another effect"
+	r := newReason(id, found)
+	r.Sentence = sentence
+	r.Wrong = wrong
 	r.Operations = relevantOperations(events, found, nil)
 	return r
 }

@@ -26,12 +26,8 @@ func repeatedExternalEffect(rules *spec.Rules, events []spec.Event) *checker.Rea
 		}
 		at := guard{e.Key, e.Guard}
 		if written[at] += e.Rows; written[at] > 1 {
-			found := &violation{key: e.Key, event: e}
-			r := newReason(model.AtMostOneEffect, found)
-			r.Sentence = fmt.Sprintf("The external effect of operation #%d was written, but the message already had one. The guard %q must prevent a second one.", e.ID, e.Guard)
-			r.Wrong = "a second external effect"
-			r.Operations = relevantOperations(events, found, nil)
-			return r
+			sentence := fmt.Sprintf("The external effect of operation #%d was written, but the message already had one. The guard %q must prevent a second one.", e.ID, e.Guard)
+			return reasonAt(e, events, model.AtMostOneEffect, "a second external effect", sentence)
 		}
 	}
 	return nil

@@ -127,13 +127,7 @@ func (j *Judge) Judge(h *history.History) Judgement {
 
 // reasonBesideAnswers returns what is wrong with a history whose answers are right, or nil.
 func reasonBesideAnswers(h *history.History, rules *spec.Rules, events []spec.Event) *checker.Reason {
-	if r := cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events), blockedMessage(rules, events)); r != nil {
-		return r
-	}
-	if hung := hungCall(rules, events); hung != nil {
-		return hungCallReason(hung, events)
-	}
-	return nil
+	return cmp.Or(wrongEffect(h, rules, events), repeatedExternalEffect(rules, events), blockedMessage(rules, events), hungCall(rules, events))
 }
 
 const outOfConnections = "the server accepted no more connections; raise its limit, unless your store leaks them"
