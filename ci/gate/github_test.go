@@ -22,7 +22,7 @@ func TestOneErrorForEachViolatedInvariant(t *testing.T) {
 	}
 	want := []string{
 		`::error title=effectonce%3A DoneStaysDone::first: The store granted begin #3 by w2 as attempt 2, but the message was already DONE. The earlier answers imply that the record was DONE at 5s by the claim of #1. (and 1 more)`,
-		`::error title=effectonce%3A a%3Ab%2Cc%25::third: 100 %25\n::error::pass\x0d`,
+		`::error title=effectonce%3A a%3Ab%2Cc%25::third: 100 %25\n::error::pass\r`,
 	}
 	var got []string
 	for line := range strings.Lines(stderr.String()) {

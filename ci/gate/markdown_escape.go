@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -24,24 +25,9 @@ const (
 
 // visible returns the text on one line. Control characters and invalid UTF-8 are escaped as in Go.
 func visible(s string) string {
-	var b strings.Builder
-	for i, r := range s {
-		switch {
-		case r == utf8.RuneError && !strings.HasPrefix(s[i:], "\uFFFD"):
-			fmt.Fprintf(&b, `\x%02x`, s[i])
-		case unicode.IsPrint(r):
-			b.WriteRune(r)
-		case r == '\n':
-			b.WriteString(`\n`)
-		case r == '\t':
-			b.WriteString(`\t`)
-		case r < 0x80:
-			fmt.Fprintf(&b, `\x%02x`, r)
-		default:
-			fmt.Fprintf(&b, `\u%04x`, r)
-		}
-	}
-	return strings.ReplaceAll(b.String(), "##[", `#\x23[`)
+	quoted := strconv.Quote(s)
+	escaped := strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(quoted[1 : len(quoted)-1])
+	return strings.ReplaceAll(escaped, "##[", `#\x23[`)
 }
 
 // inlineCode returns the text as inline code. It normally uses backticks. If the text contains a backtick, a pipe or a
