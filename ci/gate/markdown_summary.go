@@ -34,8 +34,7 @@ func (r *result) summary(to medium) *summary {
 	s.section("Skipped tests", r.skips.markdown())
 	objections := r.each(func(w *row) []string { return codeLines(w.objections) })
 	s.section("Rules that are not met", slices.Concat(codeLines(r.expired), codeLines(r.forbiddenSkips), objections))
-	onPromises := r.each(func(w *row) []string { return w.remarks })
-	s.section("Remarks", slices.Concat(r.each(r.remarkOnOldFailure), onPromises))
+	s.section("Remarks", r.each(func(w *row) []string { return w.remarks }))
 	if r.baseline != nil {
 		r.baseline.addTo(s)
 	}
