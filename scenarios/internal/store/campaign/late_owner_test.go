@@ -45,7 +45,7 @@ func TestStoreWithoutLateOwnersNeedsNoDecision(t *testing.T) {
 	tables := scenarios.PerNamespace(holding.NewTable)
 	ownClaims := scenarios.Harness{Name: "handles remember their claims", Drop: tables.Drop,
 		Open: func(_ context.Context, env scenarios.Env) (model.Store, error) {
-			return claimsOfHandle{tables.Get(env.Namespace).Open()}, nil
+			return tables.Get(env.Namespace).Open(), nil
 		}}
 	final := scenarios.Harness{Name: "claims are final", Contract: model.Contract{NoLease: true},
 		Open: scenarios.Shared(func() model.Store { return finalClaims{memory.New(memory.Options{}).Open()} })}
@@ -55,13 +55,6 @@ func TestStoreWithoutLateOwnersNeedsNoDecision(t *testing.T) {
 			t.Errorf("%s: %s %s", h.Name, r.Verdict, r.Explain())
 		}
 	}
-}
-
-type claimsOfHandle struct{ *holding.Holding }
-
-func (c claimsOfHandle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
-	r, ok, err := c.Holding.Begin(ctx, consumer, id, now, lease)
-	return model.Record{State: model.State(r.State), Attempts: r.Attempts, LeaseUntil: r.LeaseUntil, UpdatedAt: r.UpdatedAt}, ok, err
 }
 
 // finalClaims never expire.
