@@ -56,8 +56,6 @@ func TestQueriesOnlyRead(t *testing.T) { dataOf(t, schema).CheckReads() }
 
 func TestDataSurvivesServerCrash(t *testing.T) { dataOf(t, schema).CheckCrash() }
 
-func BenchmarkData(b *testing.B) { dataOf(b, claims).Benchmark(b) }
-
 func untouched(tables int) (schema string) {
 	for n := range tables {
 		schema += fmt.Sprintf("CREATE TABLE other_%d AS SELECT seq AS id, now() AS created_at FROM seq_1_to_100;", n)

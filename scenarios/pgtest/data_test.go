@@ -56,5 +56,3 @@ func TestBlockersSeeLockWaits(t *testing.T) {
 func TestQueriesOnlyRead(t *testing.T) { dataOf(t, schema).CheckReads() }
 
 func TestDataSurvivesServerCrash(t *testing.T) { dataOf(t, schema).CheckCrash() }
-
-func BenchmarkData(b *testing.B) { dataOf(b, claims).Benchmark(b) }
