@@ -25,7 +25,6 @@ func columns() []column {
 		}},
 		{"operations", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Operations) }},
 		{"takeovers", "--:", true, func(w *row) string { return strconv.Itoa(w.report.Counts.Takeovers) }},
-		{"faults", "--:", false, func(w *row) string { return strconv.Itoa(w.faults()) }},
 		{"not checked", "---", false, (*row).notCheckedCell},
 		{"waivers", "---", true, func(w *row) string {
 			var names []string

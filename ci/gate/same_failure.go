@@ -8,7 +8,6 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/wording"
-	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
 // sameFailure reports whether two runs of one test have gone wrong in the same way. Their sentences may differ, because each seed
@@ -68,36 +67,4 @@ func (w *row) listRepeats(b *strings.Builder) {
 		}
 		b.WriteString("\n")
 	}
-}
-
-// faults counts the injected faults. The report of a handler, a loop or a relay leaves out the faults of a failed plan, so those
-// are counted in its log.
-func (w *row) faults() int {
-	if w.report.Verdict == checker.Pass && w.report.Counts.ChaosFaults > 0 {
-		return w.report.Counts.ChaosFaults // as in the effect count
-	}
-	n := w.report.Counts.Faults
-	if w.shards == 0 {
-		return n + uncountedFaults(&w.report)
-	}
-	for i := range w.failed {
-		n += uncountedFaults(&w.failed[i].report)
-	}
-	return n
-}
-
-func uncountedFaults(r *checker.Report) (n int) {
-	if r.Verdict != checker.Violated || r.Counts.Faults > 0 {
-		return 0
-	}
-	l, err := deliverylog.Parse(r.History)
-	if err != nil {
-		return 0 // it is the history of a store
-	}
-	for _, e := range l.Events {
-		if e.What.IsFault() && e.Detail != deliverylog.EndOfTest {
-			n++
-		}
-	}
-	return n
 }

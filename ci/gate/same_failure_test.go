@@ -41,18 +41,6 @@ func summaryOf(inputs ...input) string {
 	return judged.summary(forMarkdown).markdown()
 }
 
-func TestTableCountsFaultsOfViolation(t *testing.T) {
-	one := doubled(t, "it rained", 1)
-	if text := summaryOf(one); !strings.Contains(text, "| **violated** | 1 (0) | 1 |") {
-		t.Error(text)
-	}
-	one.report.Shard = "1/2"
-	other := input{report: handled("TestOrders", "handler")}
-	if text := summaryOf(merge([]input{one, other})); !strings.Contains(text, "| 83 |") {
-		t.Errorf("want the faults of both shards:\n%s", text)
-	}
-}
-
 func TestFailureIsShownOnceForAllSeeds(t *testing.T) {
 	var inputs []input
 	for i, scene := range []string{"it rained", "it rained", "it snowed", "it rained", "it snowed"} {
