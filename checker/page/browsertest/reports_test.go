@@ -28,14 +28,14 @@ func golden(t *testing.T, name string) *checker.Report {
 	return judged(t, "effectonce history "+history)
 }
 
-func judged(t *testing.T, history string) *checker.Report {
+func judged(t *testing.T, text string) *checker.Report {
 	t.Helper()
-	h, err := history.Parse(history)
+	h, err := history.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := stores.Check(h)
-	r.Test, r.History = "TestShop", history
+	r.Test, r.History = "TestShop", text
 	r.Plan, r.RunAgain = "effectonce plan 1\nend 0\n", "env EFFECTONCE_PLAN='effectonce plan 1; end 0' go test -run '^TestShop$' ."
 	return &r
 }
