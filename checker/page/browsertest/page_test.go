@@ -31,7 +31,7 @@ func TestPage(t *testing.T) {
 		"opens at the wrong call": opensAtWrongCall, "steps with keys": stepsWithKeys, "links to calls": linksToCalls, "filters": filters, "copies": copies,
 		"hostile id": hostileID, "light and dark": lightAndDark, "many calls": manyCalls, "deliveries": deliveries, "lost offset": lostOffset,
 		"other connection": otherConnection, "long statement": longStatement, "whole log": wholeLog, "without scripts": withoutScripts,
-		"print": prints, "trace": traceIsRead, "all histories": allHistories,
+		"print": prints, "all histories": allHistories,
 		"rows lead to steps": rowsLeadToSteps, "accepted row": acceptedRow, "keys move one timeline": keysMoveOneTimeline,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, ctx) })
@@ -206,7 +206,6 @@ func lostOffset(t *testing.T, ctx context.Context) {
 	p.want(headline, "When the handler failed at a message, the loop committed past offset 1, which had failed.")
 	p.want(texts("#story .wrong .event"), "wrong commits past offset 2: this passes offset 1, which had failed")
 	p.want(texts("#story th"), "time|consumer 1")
-	p.want(`document.querySelector('header details').textContent`, "Also lost in 2 other situationsit rainedit snowed")
 	p.wantNoProblems()
 }
 

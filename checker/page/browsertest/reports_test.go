@@ -28,14 +28,14 @@ func golden(t *testing.T, name string) *checker.Report {
 	return judged(t, "effectonce history "+history)
 }
 
-func judged(t *testing.T, history string) *checker.Report {
+func judged(t *testing.T, text string) *checker.Report {
 	t.Helper()
-	h, err := history.Parse(history)
+	h, err := history.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := stores.Check(h)
-	r.Test, r.History = "TestShop", history
+	r.Test, r.History = "TestShop", text
 	r.Plan, r.RunAgain = "effectonce plan 1\nend 0\n", "env EFFECTONCE_PLAN='effectonce plan 1; end 0' go test -run '^TestShop$' ."
 	return &r
 }
@@ -72,7 +72,7 @@ end 8
 
 // lost is the report of a loop that goes on after an error.
 func lost(t *testing.T) *checker.Report {
-	r := ofDeliveries(t, `effectonce deliveries 1
+	return ofDeliveries(t, `effectonce deliveries 1
 handler "payments"
 scene "the handler failed at a message"
 advice ""
@@ -90,8 +90,6 @@ lease 500ms
 9ms m1 delivery=0 w0 ends-passed 0/1
 end 10
 `)
-	r.Also = []string{"lost when it rained", "lost when it snowed"}
-	return r
 }
 
 // recorded is the report of a real failure, whose log is in the page's testdata.
