@@ -1,9 +1,6 @@
 package broker
 
-import (
-	"container/heap"
-	"time"
-)
+import "time"
 
 // Ack acknowledges a delivery, so the message does not come again. Ack returns false and changes nothing if the receipt
 // is old: the delivery was acknowledged, the message became a dead letter, or it timed out and was delivered again. SQS
@@ -17,14 +14,13 @@ func (b *Broker) Ack(receipt int, now time.Duration) bool {
 	b.advance(now)
 	e, ok := b.current[receipt]
 	if !ok {
-		b.counts.AcksRefused++
 		return false
 	}
 	delete(b.current, e.receipt)
 	b.stopWaiting(e)
 	b.leavePartition(e)
 	e.of.acknowledged = true
-	b.counts.Acked++
+	b.unacknowledged--
 	return true
 }
 
@@ -33,11 +29,8 @@ func (b *Broker) Ack(receipt int, now time.Duration) bool {
 func (b *Broker) LoseAck(receipt int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, ok := b.current[receipt]; !ok {
-		return false
-	}
-	b.counts.AcksLost++
-	return true
+	_, ok := b.current[receipt]
+	return ok
 }
 
 // Nack gives a delivery back. The message is ready again at visibleAt, or at once if that is past. After its last allowed
@@ -49,7 +42,6 @@ func (b *Broker) Nack(receipt int, visibleAt time.Duration) bool {
 	if !ok {
 		return false
 	}
-	b.counts.Nacked++
 	delete(b.current, receipt)
 	b.stopWaiting(e)
 	if b.isLastDelivery(e) {
@@ -68,25 +60,22 @@ func (b *Broker) Next(now time.Duration) (time.Duration, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance(now)
-	if len(b.waiting) == 0 || b.waiting[0].at == never {
+	if b.waiting.len() == 0 || b.waiting.first().at == never {
 		return 0, false
 	}
-	return b.waiting[0].at, true
+	return b.waiting.first().at, true
 }
 
 // advance moves the clock. Each entry whose time has come is ready. A delivery that timed out is delivered again or
 // becomes a dead letter.
 func (b *Broker) advance(now time.Duration) {
 	b.now = max(b.now, now)
-	for len(b.waiting) > 0 && b.waiting[0].at <= b.now {
-		e := heap.Pop(&b.waiting).(*entry)
-		if e.state == delivered {
-			b.counts.TimedOut++
-			if b.isLastDelivery(e) {
-				delete(b.current, e.receipt)
-				b.makeDeadLetter(e)
-				continue
-			}
+	for b.waiting.len() > 0 && b.waiting.first().at <= b.now {
+		e := b.waiting.removeAt(0)
+		if e.state == delivered && b.isLastDelivery(e) {
+			delete(b.current, e.receipt)
+			b.makeDeadLetter(e)
+			continue
 		}
 		b.makeReady(e)
 	}
@@ -95,44 +84,18 @@ func (b *Broker) advance(now time.Duration) {
 // waitUntil lets an entry wait for an instant, in the broker or with a consumer. It keeps its place in its partition.
 func (b *Broker) waitUntil(at time.Duration, state entryState, e *entry) {
 	e.state, e.at = state, at
-	heap.Push(&b.waiting, e)
+	b.waiting.add(e)
 }
 
-// stopWaiting removes an entry from the timers, or from those that Poll chooses from.
+// stopWaiting removes an entry from those that wait for an instant, or from those that Poll chooses from.
 func (b *Broker) stopWaiting(e *entry) {
 	switch {
 	case e.state != ready:
-		heap.Remove(&b.waiting, e.timer)
+		b.waiting.remove(e)
 	case e.partition == nil:
 		b.ready.remove(e)
 	case e.partition.offered == e:
 		b.ready.remove(e)
 		e.partition.offered = nil
 	}
-}
-
-// timers is a heap of the entries that wait for an instant, the next one first.
-type timers []*entry
-
-func (t timers) Len() int           { return len(t) }
-func (t timers) Less(i, j int) bool { return byReadyTime(t[i], t[j]) < 0 }
-func (t timers) Swap(i, j int) {
-	t[i], t[j] = t[j], t[i]
-	t[i].timer, t[j].timer = i, j
-}
-
-// Push is for package heap only.
-func (t *timers) Push(x any) {
-	e := x.(*entry)
-	e.timer = len(*t)
-	*t = append(*t, e)
-}
-
-// Pop is for package heap only.
-func (t *timers) Pop() any {
-	last := len(*t) - 1
-	e := (*t)[last]
-	(*t)[last] = nil
-	*t = (*t)[:last]
-	return e
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,14 +44,13 @@ func deliveries() []brokerCase {
 			d.acks("c", 30*second-1, true)
 			d.polls(day, 9)
 			d.leaves(0)
-			d.counted(broker.Counts{Published: 3, Delivered: 3, Acked: 3, AcksRefused: 1})
 		}},
 		{"message comes again at the timeout and not before", queue(), "a", func(d *consumer) {
 			d.polls(second, 1, "a/1")
 			d.next(second, 31*second)
 			d.polls(31*second-1, 1)
 			d.polls(31*second, 1, "a/2")
-			d.counted(broker.Counts{Published: 1, Delivered: 2, Redelivered: 1, TimedOut: 1})
+			d.leaves(1)
 		}},
 		{"timed-out delivery can be acknowledged until the next one", queue(), "a b", func(d *consumer) {
 			d.polls(0, 2, "a/1", "b/1")
@@ -71,7 +71,7 @@ func deliveries() []brokerCase {
 			}
 			d.polls(29*second, 1)
 			d.polls(30*second, 1, "a/2")
-			d.counted(broker.Counts{Published: 1, Delivered: 2, Redelivered: 1, AcksLost: 1, TimedOut: 1})
+			d.leaves(1)
 		}},
 		{"nacked message comes again at its time", queue(), "a b", func(d *consumer) {
 			d.polls(0, 2, "a/1", "b/1")
@@ -121,7 +121,6 @@ func copies() []brokerCase {
 			}
 			d.Ack(batch[0].Receipt, 0)
 			d.leaves(1)
-			d.counted(broker.Counts{Published: 2, Delivered: 2, Acked: 1})
 		}},
 		{"burst while the message is being handled", queue(), "a b", func(d *consumer) {
 			d.polls(0, 1, "a/1")
@@ -132,7 +131,7 @@ func copies() []brokerCase {
 			d.leaves(2)
 			d.succeeds(d.Burst(keyed("a"), 1, 2*second))
 			d.polls(2*second, 9, "a+3/1")
-			d.counted(broker.Counts{Published: 2, Delivered: 5, Redelivered: 3, Acked: 2, Bursts: 3})
+			d.leaves(3)
 		}},
 		{"reorder by pick until pick is nil", queue(), "a b c d", func(d *consumer) {
 			var asked []int
@@ -158,7 +157,7 @@ func copies() []brokerCase {
 			d.polls(second+7*day, 9, "a+2/1")
 			d.acks("a+2", second+7*day, true)
 			d.polls(30*day, 9, "a+3/1")
-			d.counted(broker.Counts{Published: 1, Delivered: 4, Redelivered: 3, Acked: 3, Scheduled: 3})
+			d.leaves(1)
 		}},
 		{"redelivery scheduled in the past comes at once", queue(), "a", func(d *consumer) {
 			d.polls(day, 1, "a/1")
@@ -224,7 +223,6 @@ func deadLetters() []brokerCase {
 			d.acks("poison", 60*second, false)
 			d.acks("b", 60*second, true)
 			d.leaves(0, "poison/3")
-			d.counted(broker.Counts{Published: 2, Delivered: 4, Redelivered: 2, Acked: 1, AcksRefused: 1, Nacked: 1, TimedOut: 2, Dead: 1})
 		}},
 		{"last allowed nack makes a dead letter at once", broker.Settings{AckTimeout: 30 * second, DeadAfter: 1}, "poison", func(d *consumer) {
 			d.polls(0, 1, "poison/1")
@@ -247,9 +245,6 @@ func deadLetters() []brokerCase {
 			d.polls(91*second, 1, "poison/2")
 			d.polls(121*second, 1)
 			d.leaves(0, "poison/2")
-			if n := d.Counts(); n.Dead != 2 || n.Replayed != 1 {
-				d.Fatalf("counts %+v", n)
-			}
 		}},
 	}
 }
@@ -322,12 +317,14 @@ func TestConsumerMayChangeTheBody(t *testing.T) {
 func TestManyGoroutinesLoseNothing(t *testing.T) {
 	d := newConsumer(t, broker.Settings{AckTimeout: second, DeadAfter: 3, Partitions: 4})
 	var workers sync.WaitGroup
+	var made, acked atomic.Int64
 	for w := range 4 {
 		workers.Go(func() {
 			for i := range 300 {
 				now := time.Duration(i) * second / 4
 				key := keyed(fmt.Sprint(w, "-", i%50))
 				d.Publish(model.Message{Consumer: key.Consumer, ID: key.ID}, now)
+				made.Add(1)
 				for n, m := range d.Poll(now, 3) {
 					switch (i + n) % 4 {
 					case 0:
@@ -335,26 +332,31 @@ func TestManyGoroutinesLoseNothing(t *testing.T) {
 					case 1:
 						d.Nack(m.Receipt, now+second)
 					default:
-						d.Ack(m.Receipt, now)
+						if d.Ack(m.Receipt, now) {
+							acked.Add(1)
+						}
 					}
 				}
 				if i%7 == 0 {
-					_ = d.Burst(key, 1, now)
-					_ = d.Redeliver(key, now+second)
+					if d.Burst(key, 1, now) == nil {
+						made.Add(1)
+					}
+					if d.Redeliver(key, now+second) == nil {
+						made.Add(1)
+					}
 					_ = d.Replay(key, now)
 				}
 				d.Next(now)
-				d.Counts()
 			}
 		})
 	}
 	workers.Wait()
-	n := d.Counts()
-	if n.Acked == 0 || n.Dead == 0 || n.AcksLost == 0 || n.TimedOut == 0 {
-		t.Fatalf("some calls had no effect: %+v", n)
+	drained := drain(d, d.Broker, 1000*second)
+	dead := len(d.Dead())
+	if acked.Load() == 0 || dead == 0 {
+		t.Fatalf("some calls had no effect: %d acknowledged, %d dead", acked.Load(), dead)
 	}
-	drain(d, d.Broker, 1000*second)
-	if n = d.Counts(); n.Published+n.Bursts+n.Scheduled != n.Acked+len(d.Dead()) {
-		t.Fatalf("%+v, but %d dead letters", n, len(d.Dead()))
+	if ended := int(acked.Load()) + len(drained) + dead; ended != int(made.Load()) {
+		t.Fatalf("%d acknowledged or dead, but %d were made", ended, made.Load())
 	}
 }

@@ -96,10 +96,3 @@ func (d *consumer) succeeds(err error) {
 		d.Fatal(err)
 	}
 }
-
-func (d *consumer) counted(want broker.Counts) {
-	d.Helper()
-	if got := d.Counts(); got != want {
-		d.Fatalf("counts\n%+v, want\n%+v", got, want)
-	}
-}

@@ -41,7 +41,6 @@ func (b *Broker) Replay(id model.Key, now time.Duration) error {
 		b.entries++
 		e.number, e.position = b.entries, b.entries
 		e.deliveries, e.at = 0, b.now
-		b.counts.Replayed++
 		b.makeReady(e)
 	}
 	return nil
@@ -54,6 +53,5 @@ func (b *Broker) isLastDelivery(e *entry) bool {
 // makeDeadLetter expects an entry that waits for nothing any more.
 func (b *Broker) makeDeadLetter(e *entry) {
 	b.leavePartition(e)
-	b.counts.Dead++
 	b.deadLetters = append(b.deadLetters, e)
 }

@@ -27,7 +27,6 @@ func (b *Broker) Burst(key model.Key, n int, now time.Duration) error {
 	for range n {
 		e := b.newCopy(published[len(published)-1])
 		e.at = b.now
-		b.counts.Bursts++
 		b.makeReady(e)
 	}
 	return nil
@@ -48,7 +47,6 @@ func (b *Broker) Redeliver(key model.Key, at time.Duration) error {
 			e := b.newCopy(m)
 			e.partition = b.partitionOf(key)
 			e.position = m.position
-			b.counts.Scheduled++
 			b.waitUntil(at, waiting, e)
 			b.advance(b.now)
 			return nil

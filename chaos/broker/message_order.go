@@ -45,10 +45,10 @@ func addWithoutOverflow(now, d time.Duration) time.Duration {
 
 // message is one published message. The broker never forgets it, because it may have to come again at any time.
 type message struct {
-	content                 model.Message
-	sequence, position      int
-	copies                  int
-	delivered, acknowledged bool
+	content            model.Message
+	sequence, position int
+	copies             int
+	acknowledged       bool
 }
 
 func (m *message) key() model.Key {
@@ -74,7 +74,6 @@ type entry struct {
 	receipt    int // of its last delivery
 	state      entryState
 	at         time.Duration // ready since, or waiting or delivered until
-	timer      int           // its index in Broker.waiting
 }
 
 func (e *entry) message() model.Message {
@@ -85,6 +84,7 @@ func (e *entry) message() model.Message {
 
 func (b *Broker) newEntry(m *message) *entry {
 	b.entries++
+	b.unacknowledged++
 	return &entry{of: m, number: b.entries, position: b.entries}
 }
 

@@ -74,11 +74,13 @@ type Broker struct {
 	entries     int // the number of the last entry
 	receipts    int // the last receipt
 	ready       orderedEntries
-	waiting     timers
+	waiting     orderedEntries
 	partitions  map[int]*partition
 	current     map[int]*entry // by receipt
 	deadLetters []*entry
-	counts      Counts
+
+	published      int // the sequence number of the last message
+	unacknowledged int // entries, including dead letters
 }
 
 // New returns an empty broker.
@@ -87,8 +89,8 @@ func New(s Settings) (*Broker, error) {
 		return nil, err
 	}
 	return &Broker{
-		settings: s, ready: orderedEntries{compare: byReadyTime}, messages: map[model.Key][]*message{},
-		partitions: map[int]*partition{}, current: map[int]*entry{},
+		settings: s, ready: orderedEntries{compare: byReadyTime}, waiting: orderedEntries{compare: byReadyTime},
+		messages: map[model.Key][]*message{}, partitions: map[int]*partition{}, current: map[int]*entry{},
 	}, nil
 }
 
@@ -100,56 +102,28 @@ type Delivery struct {
 	model.Message
 	// Receipt identifies this delivery.
 	Receipt int
-	// Sequence is what Publish returned.
+	// Sequence numbers the published messages, from 1.
 	Sequence int
 	// Copy is 0 for the message as published, and counts from 1 the copies that Burst and Redeliver made of it.
 	Copy int
-	// Until is when the message may come again without an acknowledgement.
-	Until time.Duration
-	_     struct{}
+	_    struct{}
 }
 
-// Counts say what the broker has done so far.
-type Counts struct {
-	Published int // messages
-	Delivered int // deliveries
-	// Redelivered counts deliveries of a message that had been delivered before, in any copy.
-	Redelivered int
-	Acked       int // messages and copies with an acknowledgement that counted
-	AcksLost    int
-	AcksRefused int // acknowledgements with an old receipt
-	Nacked      int
-	TimedOut    int // deliveries without an acknowledgement in time
-	Bursts      int // copies made by Burst
-	Scheduled   int // redeliveries scheduled by Redeliver
-	Dead        int // messages and copies that became dead letters, including replayed ones
-	Replayed    int // dead letters that were replayed
-	_           struct{}
-}
-
-// Counts returns what the broker has done so far.
-func (b *Broker) Counts() Counts {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.counts
-}
-
-// Publish adds a message that is ready at once. It returns the message's sequence number, from 1. Publishing one id twice
-// makes two messages, as a producer does that repeats a publish after a lost answer. Publish ignores m.Delivery.
-func (b *Broker) Publish(m model.Message, now time.Duration) int {
+// Publish adds a message that is ready at once. Publishing one id twice makes two messages, as a producer does that
+// repeats a publish after a lost answer. Publish ignores m.Delivery.
+func (b *Broker) Publish(m model.Message, now time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance(now)
-	b.counts.Published++
+	b.published++
 	key := model.Key{Consumer: m.Consumer, ID: m.ID}
 	m.Body = bytes.Clone(m.Body)
-	published := &message{content: m, sequence: b.counts.Published}
+	published := &message{content: m, sequence: b.published}
 	b.messages[key] = append(b.messages[key], published)
 	e := b.newEntry(published)
 	published.position = e.position
 	e.at, e.partition = b.now, b.partitionOf(key)
 	b.makeReady(e)
-	return published.sequence
 }
 
 // Poll returns at most so many messages that are ready. The message that has been ready for longest comes first, unless
@@ -175,15 +149,10 @@ func (b *Broker) deliver(e *entry) Delivery {
 	e.receipt = b.receipts
 	b.current[e.receipt] = e
 	e.deliveries++
-	b.counts.Delivered++
-	if e.of.delivered {
-		b.counts.Redelivered++
-	}
-	e.of.delivered = true
 	b.waitUntil(addWithoutOverflow(b.now, b.settings.AckTimeout), delivered, e)
 	m := e.message()
 	m.Body = bytes.Clone(m.Body)
-	return Delivery{Message: m, Receipt: e.receipt, Sequence: e.of.sequence, Copy: e.copy, Until: e.at}
+	return Delivery{Message: m, Receipt: e.receipt, Sequence: e.of.sequence, Copy: e.copy}
 }
 
 // Outstanding returns how many messages are neither acknowledged nor dead letters. It includes copies and scheduled
@@ -191,5 +160,5 @@ func (b *Broker) deliver(e *entry) Delivery {
 func (b *Broker) Outstanding() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.counts.Published + b.counts.Bursts + b.counts.Scheduled - b.counts.Acked - len(b.deadLetters)
+	return b.unacknowledged - len(b.deadLetters)
 }
