@@ -40,10 +40,10 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	batch.Queue(isolationSQL)
 	wantsOrigin := claimtrace.WantsOrigin(ctx)
 	if wantsOrigin {
-		batch.Queue(s.sql.ownerless, consumer, messageID)
+		batch.Queue(s.sql[ownerlessSQL], consumer, messageID)
 	}
-	batch.Queue(s.sql.claim, consumer, messageID, from, until, nonce)
-	batch.Queue(s.sql.reread, consumer, messageID, from, nonce)
+	batch.Queue(s.sql[claimSQL], consumer, messageID, from, until, nonce)
+	batch.Queue(s.sql[rereadSQL], consumer, messageID, from, nonce)
 
 	var answer row
 	var reopened bool

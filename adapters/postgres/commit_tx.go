@@ -52,7 +52,7 @@ func (s *Store) CommitEffect(ctx context.Context, consumer, messageID string, cl
 		return refused(op, err)
 	}
 	c := Claim{Consumer: consumer, MessageID: messageID, Record: claim, Now: now}
-	return s.commit(ctx, op, c, insertEffect(ctx, s.sql.ledger, consumer, messageID, effect))
+	return s.commit(ctx, op, c, insertEffect(ctx, s.sql[ledgerSQL], consumer, messageID, effect))
 }
 
 func (s *Store) commit(ctx context.Context, op string, claim Claim, work func(pgx.Tx) error) error {
@@ -101,9 +101,9 @@ func (s *Store) commit(ctx context.Context, op string, claim Claim, work func(pg
 
 // beginAndFence begins the transaction and checks the claim in one round trip.
 func (s *Store) beginAndFence(claim Claim, token int64) *pgx.Batch {
-	batch := newTxBatch(s.sql.begin)
-	batch.Queue(s.sql.fence, claim.Consumer, claim.MessageID, micros(claim.Now), token)
-	batch.Queue(s.sql.explainFence, claim.Consumer, claim.MessageID, token, s.opts.idleTimeout())
+	batch := newTxBatch(beginSQL)
+	batch.Queue(s.sql[fenceSQL], claim.Consumer, claim.MessageID, micros(claim.Now), token)
+	batch.Queue(s.sql[explainFenceSQL], claim.Consumer, claim.MessageID, token, s.opts.idleTimeout())
 	return batch
 }
 

@@ -24,7 +24,7 @@ func (s *Store) Complete(ctx context.Context, consumer, messageID string, now ti
 	if err := checkKeyAndNow(consumer, messageID, now); err != nil {
 		return refused(op, err)
 	}
-	state, err := s.update(ctx, op, s.sql.complete, consumer, messageID, micros(now))
+	state, err := s.update(ctx, op, s.sql[completeSQL], consumer, messageID, micros(now))
 	switch {
 	case err != nil:
 		return err
@@ -58,7 +58,7 @@ func (s *Store) completeClaim(ctx context.Context, op, consumer, messageID strin
 	if err := checkKeyAndNow(consumer, messageID, now); err != nil {
 		return refused(op, err)
 	}
-	return s.asOwner(ctx, op, s.sql.completeClaim, consumer, messageID, claim, micros(now), result)
+	return s.asOwner(ctx, op, s.sql[completeClaimSQL], consumer, messageID, claim, micros(now), result)
 }
 
 // asOwner runs one statement that returns a row only if the claim is allowed to make the change.

@@ -51,8 +51,8 @@ type OpenOptions struct {
 //
 // The store outlives ctx. To close it together with another context: context.AfterFunc(alive, store.Close).
 func Open(ctx context.Context, dsn string, opts OpenOptions) (*Store, error) {
-	store := &Store{sql: newStatements(opts.withDefaults())}
-	if err := store.open(ctx, dsn, opts, store.sql.all()); err != nil {
+	store := &Store{}
+	if err := store.open(ctx, dsn, opts, storeStatements(opts.withDefaults())); err != nil {
 		return nil, err
 	}
 	return store, nil
@@ -60,14 +60,14 @@ func Open(ctx context.Context, dsn string, opts OpenOptions) (*Store, error) {
 
 // OpenInbox is [Open] for an inbox.
 func OpenInbox(ctx context.Context, dsn string, opts OpenOptions) (*Inbox, error) {
-	inbox := &Inbox{sql: newInboxStatements(opts.withDefaults())}
-	if err := inbox.open(ctx, dsn, opts, inbox.sql.all()); err != nil {
+	inbox := &Inbox{}
+	if err := inbox.open(ctx, dsn, opts, inboxStatements(opts.withDefaults())); err != nil {
 		return nil, err
 	}
 	return inbox, nil
 }
 
-func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts []string) error {
+func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, sql statements) error {
 	const op = "open"
 	if err := opts.Validate(); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts [
 	lookInsteadOfPing(config)
 	if !opts.PrepareOnFirstUse {
 		config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-			err := prepare(ctx, conn, texts)
+			err := prepare(ctx, conn, sql)
 			if unmigrated(err) {
 				return nil // the calls report it
 			}
@@ -91,7 +91,7 @@ func (h *handle) open(ctx context.Context, dsn string, opts OpenOptions, texts [
 		}
 	}
 	adaptToPooler(config)
-	h.owned, h.opts, h.texts = true, opts.Options.withDefaults(), texts
+	h.owned, h.opts, h.sql = true, opts.Options.withDefaults(), sql
 	if h.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return notSent(op, err)
 	}

@@ -14,7 +14,7 @@ type handle struct {
 	pool  *pgxpool.Pool
 	owned bool // Open made the pool, so Close ends it
 	opts  Options
-	texts []string
+	sql   statements
 
 	// warming allows one Warm at a time. Two could each hold half of the connections and wait for the other half.
 	warming sync.Mutex

@@ -22,7 +22,7 @@ func (s *Store) Bury(ctx context.Context, consumer, messageID string, claim mode
 	if err := errors.Join(checkKeyAndNow(consumer, messageID, now), checkReason(reason)); err != nil {
 		return refused(op, err)
 	}
-	return s.asOwner(ctx, op, s.sql.bury, consumer, messageID, claim, micros(now), reason)
+	return s.asOwner(ctx, op, s.sql[burySQL], consumer, messageID, claim, micros(now), reason)
 }
 
 // burySQL also matches a record that this claim has buried, and rewrites it unchanged.
@@ -46,8 +46,8 @@ func (s *Store) Replay(ctx context.Context, consumer, messageID string, now time
 	}
 	batch := &pgx.Batch{}
 	batch.Queue(isolationSQL)
-	batch.Queue(s.sql.replay, consumer, messageID, micros(now))
-	batch.Queue(s.sql.lookup, consumer, messageID)
+	batch.Queue(s.sql[replaySQL], consumer, messageID, micros(now))
+	batch.Queue(s.sql[lookupSQL], consumer, messageID)
 	var replayed, exists bool
 	err := s.send(ctx, op, batch, func(results pgx.BatchResults) error {
 		tag, err := results.Exec()

@@ -5,21 +5,21 @@ func LockSeed(schema string) int64 { return Options{Schema: schema}.withDefaults
 
 // ClaimSQL returns the statement of Begin for the default table in a schema.
 func ClaimSQL(schema string) string {
-	return newStatements(Options{Schema: schema}.withDefaults()).claim
+	return storeStatements(Options{Schema: schema}.withDefaults())[claimSQL]
 }
 
 // PruneSQL returns the statement of Store.Prune for the default table in a schema.
 func PruneSQL(schema string) string {
-	return newStatements(Options{Schema: schema}.withDefaults()).prune
+	return storeStatements(Options{Schema: schema}.withDefaults())[pruneSQL]
 }
 
 // PruneInboxSQL returns the statement of Inbox.Prune for the default table in a schema.
 func PruneInboxSQL(schema string) string {
-	return newInboxStatements(Options{Schema: schema}.withDefaults()).prune
+	return inboxStatements(Options{Schema: schema}.withDefaults())[pruneInboxSQL]
 }
 
 // BeginCompleteStatements returns the statements of Begin and Complete, in order.
 func BeginCompleteStatements(o Options) []string {
-	s := newStatements(o.withDefaults())
-	return []string{isolationSQL, s.claim, s.reread, isolationSQL, s.complete}
+	s := storeStatements(o.withDefaults())
+	return []string{isolationSQL, s[claimSQL], s[rereadSQL], isolationSQL, s[completeSQL]}
 }

@@ -30,7 +30,6 @@ var (
 // be called from several goroutines.
 type ExternalSystem struct {
 	handle
-	sql externalStatements
 }
 
 // OpenExternalSystem opens the external effects of a namespace that [Admin.PrepareExternalSystem] has prepared, with a small pool of
@@ -40,9 +39,9 @@ func OpenExternalSystem(ctx context.Context, dsn, namespace, addr string) (*Exte
 	if err != nil {
 		return nil, err
 	}
-	o := &ExternalSystem{sql: newExternalStatements(opts)}
+	o := &ExternalSystem{}
 	open := OpenOptions{Options: opts, Addr: addr, ApplicationName: namespace}
-	if err := o.open(ctx, dsn, open, o.sql.all()); err != nil {
+	if err := o.open(ctx, dsn, open, externalStatements(opts)); err != nil {
 		return nil, err
 	}
 	return o, nil
@@ -69,16 +68,16 @@ func (o *ExternalSystem) Apply(ctx context.Context, consumer, messageID string, 
 	batch := isolated()
 	switch guard {
 	case model.Unguarded:
-		batch.Queue(o.sql.ledger, row...)
+		batch.Queue(o.sql[ledgerSQL], row...)
 	case model.UniqueKey:
-		batch.Queue(o.sql.uniqueKey, row...)
+		batch.Queue(o.sql[onceSQL("{business}")], row...)
 	case model.ForwardOnly:
-		batch.Queue(o.sql.pending, consumer, messageID)
-		batch.Queue(o.sql.booked, row...)
+		batch.Queue(o.sql[pendingSQL], consumer, messageID)
+		batch.Queue(o.sql[bookedSQL], row...)
 	case model.IdempotencyKey:
-		batch.Queue(o.sql.idempotencyKey, row...)
+		batch.Queue(o.sql[onceSQL("{provider}")], row...)
 	case model.FencingToken:
-		batch.Queue(o.sql.fencingToken, append(row, strconv.FormatUint(token, 10))...)
+		batch.Queue(o.sql[fencingTokenSQL], append(row, strconv.FormatUint(token, 10))...)
 	}
 	return o.wrote(ctx, op, batch)
 }
@@ -95,7 +94,7 @@ func (o *ExternalSystem) Reverse(ctx context.Context, consumer, messageID string
 		return refused(op, err)
 	}
 	batch := isolated()
-	batch.Queue(o.sql.reverse, effect.ID, model.ReversalOf(effect.ID), effect.Account, -effect.Amount, consumer, messageID)
+	batch.Queue(o.sql[reverseSQL], effect.ID, model.ReversalOf(effect.ID), effect.Account, -effect.Amount, consumer, messageID)
 	_, err = o.wrote(ctx, op, batch)
 	return err
 }
@@ -137,42 +136,23 @@ func (o *ExternalSystem) wrote(ctx context.Context, op string, batch *pgx.Batch)
 	return wrote && err == nil, err
 }
 
-// externalStatements are the SQL texts of one ExternalSystem; see [statements].
-type externalStatements struct {
-	ledger, uniqueKey, idempotencyKey string
-	pending, booked, fencingToken     string
-	reverse, reconcile                string
-}
-
-func newExternalStatements(o Options) externalStatements {
-	fill := func(text string) string { return o.externalNames().Replace(text) }
-	return externalStatements{
-		ledger:         fill(ledgerSQL),
-		uniqueKey:      fill(strings.ReplaceAll(onceSQL, "{keys}", "{business}")),
-		idempotencyKey: fill(strings.ReplaceAll(onceSQL, "{keys}", "{provider}")),
-		pending:        fill(pendingSQL),
-		booked:         fill(bookedSQL),
-		fencingToken:   fill(fencingTokenSQL),
-		reverse:        fill(reverseSQL),
-		reconcile:      fill(reconcileSQL),
-	}
-}
-
-func (s externalStatements) all() []string {
-	return []string{isolationSQL, s.ledger, s.uniqueKey, s.idempotencyKey, s.pending, s.booked, s.fencingToken,
-		s.reverse, s.reconcile}
+func externalStatements(o Options) statements {
+	return render(o.externalNames(), ledgerSQL, onceSQL("{business}"), onceSQL("{provider}"), pendingSQL, bookedSQL,
+		fencingTokenSQL, reverseSQL, reconcileSQL)
 }
 
 // onceSQL implements two guards: a business unique key, and a provider with idempotency keys. It waits for an
 // uncommitted key. The ledger row is selected from the inserted key, so a key that exists already adds no row.
-const onceSQL = `with fresh as (
-	insert into {keys} (consumer, message_id)
+func onceSQL(keys string) string {
+	return `with fresh as (
+	insert into ` + keys + ` (consumer, message_id)
 	values ($4::text, $5::text)
 	on conflict (consumer, message_id) do nothing
 	returning consumer, message_id
 )
 insert into {ledger} (effect_id, account, amount, consumer, message_id)
 select $1::text, $2::text, $3::bigint, f.consumer, f.message_id from fresh f`
+}
 
 // pendingSQL and bookedSQL are two statements, because all parts of one statement share a snapshot: its update would
 // not find the order that it has just inserted. If bookedSQL waits for another transaction, it sees the order as that

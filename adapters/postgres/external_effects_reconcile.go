@@ -28,7 +28,7 @@ func (o *ExternalSystem) Reconcile(ctx context.Context, consumer string) (repair
 	}
 	var ambiguous error
 	batch := isolated()
-	batch.Queue(o.sql.reconcile, consumer, model.ReversalOf(""))
+	batch.Queue(o.sql[reconcileSQL], consumer, model.ReversalOf(""))
 	err = o.send(ctx, op, batch, func(results pgx.BatchResults) error {
 		rows, err := results.Query()
 		if err != nil {

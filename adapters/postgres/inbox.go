@@ -25,7 +25,6 @@ var (
 // Its methods may be called from several goroutines and processes at once.
 type Inbox struct {
 	handle
-	sql inboxStatements
 }
 
 // NewInbox makes an inbox over the caller's pool, which Close leaves open. It sends nothing. Options.Inbox names its
@@ -35,8 +34,7 @@ func NewInbox(pool *pgxpool.Pool, opts Options) (*Inbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	sql := newInboxStatements(opts)
-	return &Inbox{handle: handle{pool: pool, opts: opts, texts: sql.all()}, sql: sql}, nil
+	return &Inbox{handle: handle{pool: pool, opts: opts, sql: inboxStatements(opts)}}, nil
 }
 
 // ApplyTx marks a message and runs work, in one transaction.
@@ -71,7 +69,7 @@ func (i *Inbox) ApplyOnce(ctx context.Context, consumer, messageID string, now t
 	if err := checkEffect(effect); err != nil {
 		return false, refused(op, err)
 	}
-	return i.apply(ctx, op, consumer, messageID, now, insertEffect(ctx, i.sql.ledger, consumer, messageID, effect))
+	return i.apply(ctx, op, consumer, messageID, now, insertEffect(ctx, i.sql[ledgerSQL], consumer, messageID, effect))
 }
 
 func (i *Inbox) apply(ctx context.Context, op, consumer, messageID string, now time.Time, work func(pgx.Tx) error) (bool, error) {
@@ -84,8 +82,8 @@ func (i *Inbox) apply(ctx context.Context, op, consumer, messageID string, now t
 	}
 	defer conn.Release()
 
-	batch := newTxBatch(i.sql.begin)
-	batch.Queue(i.sql.mark, consumer, messageID, micros(now), i.opts.idleTimeout())
+	batch := newTxBatch(beginSQL)
+	batch.Queue(i.sql[markSQL], consumer, messageID, micros(now), i.opts.idleTimeout())
 	results, tx := sendTxBatch(ctx, conn.Conn(), batch)
 	defer rollBack(ctx, tx)
 	fresh, err := readMark(results)
@@ -119,7 +117,7 @@ func readMark(results pgx.BatchResults) (fresh bool, err error) {
 //
 // Batches and the count are those of [Store.Prune]. A mark that was made after the call began is left to the next call.
 func (i *Inbox) Prune(ctx context.Context, before time.Time) (int, error) {
-	return i.prune(ctx, i.sql.prune, i.opts.Inbox, before)
+	return i.prune(ctx, i.sql[pruneInboxSQL], i.opts.Inbox, before)
 }
 
 // Lookup reads a mark without changing it; see [model.Reader]. The record is DONE, and its UpdatedAt is the now of the
@@ -135,7 +133,7 @@ func (i *Inbox) Lookup(ctx context.Context, consumer, messageID string) (model.R
 	}
 	defer conn.Release()
 	var appliedAt time.Time
-	err = conn.QueryRow(ctx, i.sql.lookup, consumer, messageID).Scan(&appliedAt)
+	err = conn.QueryRow(ctx, i.sql[lookupMarkSQL], consumer, messageID).Scan(&appliedAt)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return model.Record{}, false, nil
 	}
@@ -152,22 +150,8 @@ func (i *Inbox) Warm(ctx context.Context) error { return i.warm(ctx) }
 // called more than once.
 func (i *Inbox) Close() { i.close() }
 
-// inboxStatements are the SQL texts of one inbox; see [statements].
-type inboxStatements struct{ begin, mark, ledger, lookup, prune string }
-
-func newInboxStatements(o Options) inboxStatements {
-	names := o.names()
-	return inboxStatements{
-		begin:  beginSQL,
-		mark:   names.Replace(markSQL),
-		ledger: names.Replace(ledgerSQL),
-		lookup: names.Replace(lookupMarkSQL),
-		prune:  names.Replace(pruneInboxSQL),
-	}
-}
-
-func (s inboxStatements) all() []string {
-	return []string{isolationSQL, s.begin, s.mark, s.ledger, s.lookup, s.prune}
+func inboxStatements(o Options) statements {
+	return render(o.names(), beginSQL, markSQL, ledgerSQL, lookupMarkSQL, pruneInboxSQL)
 }
 
 // markSQL sets the transaction's idle timeout and returns whether the mark is new. It waits for an uncommitted mark of

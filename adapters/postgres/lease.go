@@ -34,7 +34,7 @@ func (s *Store) Extend(ctx context.Context, consumer, messageID string, claim mo
 	}
 	batch := &pgx.Batch{}
 	batch.Queue(isolationSQL)
-	batch.Queue(s.sql.extend, consumer, messageID, token, until)
+	batch.Queue(s.sql[extendSQL], consumer, messageID, token, until)
 	var answer row
 	found := false
 	err = s.send(ctx, op, batch, func(results pgx.BatchResults) error {
@@ -84,7 +84,7 @@ func (s *Store) Release(ctx context.Context, consumer, messageID string, claim m
 	if err := errors.Join(checkInstant("visibleAt", visibleAt), checkInstant("visibleAt", visible)); err != nil {
 		return refused(op, err)
 	}
-	return s.asOwner(ctx, op, s.sql.release, consumer, messageID, claim, micros(now), visible, reason)
+	return s.asOwner(ctx, op, s.sql[releaseSQL], consumer, messageID, claim, micros(now), visible, reason)
 }
 
 // releaseSQL also matches a released record, because the owner may release again. It removes the nonce: the delivery

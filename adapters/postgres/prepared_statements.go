@@ -3,47 +3,29 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// statements are the SQL texts of one store, with its table names. A text is also the name of the prepared statement on
-// each connection.
-type statements struct {
-	claim, reread, lookup      string
-	ownerless                  string
-	complete, completeClaim    string
-	begin, fence, explainFence string
-	release, extend            string
-	bury, replay               string
-	ledger, prune              string
-}
+// statements maps each SQL template of a handle to its text, which has the handle's table names. A text is also the name of
+// the prepared statement on each connection.
+type statements map[string]string
 
-func newStatements(o Options) statements {
-	names := o.names()
-	return statements{
-		claim:         names.Replace(claimSQL),
-		reread:        names.Replace(rereadSQL),
-		ownerless:     names.Replace(ownerlessSQL),
-		lookup:        names.Replace(lookupSQL),
-		complete:      names.Replace(completeSQL),
-		completeClaim: names.Replace(completeClaimSQL),
-		begin:         beginSQL,
-		fence:         names.Replace(fenceSQL),
-		explainFence:  names.Replace(explainFenceSQL),
-		release:       names.Replace(releaseSQL),
-		extend:        names.Replace(extendSQL),
-		bury:          names.Replace(burySQL),
-		replay:        names.Replace(replaySQL),
-		ledger:        names.Replace(ledgerSQL),
-		prune:         names.Replace(pruneSQL),
+// render adds isolationSQL, because every handle needs it.
+func render(names *strings.Replacer, templates ...string) statements {
+	s := statements{isolationSQL: isolationSQL}
+	for _, template := range templates {
+		s[template] = names.Replace(template)
 	}
+	return s
 }
 
-// all lists the statements that a warm connection has prepared.
-func (s statements) all() []string {
-	return []string{isolationSQL, s.claim, s.reread, s.lookup, s.complete, s.completeClaim, s.begin, s.fence, s.explainFence,
-		s.release, s.extend, s.bury, s.replay, s.ledger, s.prune, s.ownerless}
+func storeStatements(o Options) statements {
+	return render(o.names(), claimSQL, rereadSQL, ownerlessSQL, lookupSQL, completeSQL, completeClaimSQL,
+		beginSQL, fenceSQL, explainFenceSQL, releaseSQL, extendSQL, burySQL, replaySQL, ledgerSQL, pruneSQL)
 }
 
 // warm implements Warm for the store and the inbox.
@@ -68,7 +50,7 @@ func (h *handle) warm(ctx context.Context) error {
 		conns = append(conns, conn)
 	}
 	for _, conn := range conns {
-		if err := prepare(ctx, conn.Conn(), h.texts); err != nil {
+		if err := prepare(ctx, conn.Conn(), h.sql); err != nil {
 			return fmt.Errorf("postgres: warm: %w", err)
 		}
 	}
@@ -77,11 +59,11 @@ func (h *handle) warm(ctx context.Context) error {
 
 // prepare prepares each text under its own name. pgx finds such a statement before it looks into its statement cache,
 // and the cache never evicts it.
-func prepare(ctx context.Context, conn *pgx.Conn, texts []string) error {
+func prepare(ctx context.Context, conn *pgx.Conn, sql statements) error {
 	if conn.Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 		return nil // the other modes exist to avoid named statements
 	}
-	for _, text := range texts {
+	for _, text := range slices.Sorted(maps.Values(sql)) { // sorted, so that runs repeat
 		if _, err := conn.Prepare(ctx, text, text); err != nil {
 			return err
 		}

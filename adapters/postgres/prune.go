@@ -20,7 +20,7 @@ import (
 // up. With an error the count covers the batches that succeeded. The failed batch may have removed more, unless the
 // error proves that it did not.
 func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
-	return s.prune(ctx, s.sql.prune, s.opts.Table, before)
+	return s.prune(ctx, s.sql[pruneSQL], s.opts.Table, before)
 }
 
 // prune repeats a statement until it finds less than a full batch. The statement removes one batch, and returns how

@@ -27,7 +27,6 @@ var (
 // Store is a handle on a dedup table. Its methods may be called from several goroutines and processes at once.
 type Store struct {
 	handle
-	sql statements
 }
 
 // New makes a store over the caller's pool, which Close leaves open. It sends nothing.
@@ -36,8 +35,7 @@ func New(pool *pgxpool.Pool, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	sql := newStatements(opts)
-	return &Store{handle: handle{pool: pool, opts: opts, texts: sql.all()}, sql: sql}, nil
+	return &Store{handle: handle{pool: pool, opts: opts, sql: storeStatements(opts)}}, nil
 }
 
 // Warm prepares the store's statements and touches no data. After it, the first calls take one round trip each.
@@ -62,7 +60,7 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 	}
 	defer conn.Release()
 	var found row
-	err = found.scan(conn.QueryRow(ctx, s.sql.lookup, consumer, messageID))
+	err = found.scan(conn.QueryRow(ctx, s.sql[lookupSQL], consumer, messageID))
 	if errors.Is(err, pgx.ErrNoRows) {
 		return model.Record{}, false, nil
 	}
