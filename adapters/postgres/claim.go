@@ -36,8 +36,7 @@ func (s *Store) claim(ctx context.Context, op, consumer, messageID string, nonce
 	if err != nil {
 		return model.Record{}, false, refused(op, err)
 	}
-	batch := &pgx.Batch{}
-	batch.Queue(isolationSQL)
+	batch := isolated()
 	wantsOrigin := claimtrace.WantsOrigin(ctx)
 	if wantsOrigin {
 		batch.Queue(s.sql[ownerlessSQL], consumer, messageID)

@@ -76,8 +76,7 @@ func (s *Store) asOwner(ctx context.Context, op, statement, consumer, messageID 
 
 // update runs one statement and returns the record's new state, or Absent if the statement matched no row.
 func (s *Store) update(ctx context.Context, op, statement string, args ...any) (model.State, error) {
-	batch := &pgx.Batch{}
-	batch.Queue(isolationSQL)
+	batch := isolated()
 	batch.Queue(statement, args...)
 	var state string
 	err := s.send(ctx, op, batch, func(results pgx.BatchResults) error {

@@ -44,8 +44,7 @@ func (s *Store) Replay(ctx context.Context, consumer, messageID string, now time
 	if err := checkKeyAndNow(consumer, messageID, now); err != nil {
 		return refused(op, err)
 	}
-	batch := &pgx.Batch{}
-	batch.Queue(isolationSQL)
+	batch := isolated()
 	batch.Queue(s.sql[replaySQL], consumer, messageID, micros(now))
 	batch.Queue(s.sql[lookupSQL], consumer, messageID)
 	var replayed, exists bool

@@ -32,8 +32,7 @@ func (s *Store) Extend(ctx context.Context, consumer, messageID string, claim mo
 	if !ok {
 		return model.Record{}, noToken(op, claim)
 	}
-	batch := &pgx.Batch{}
-	batch.Queue(isolationSQL)
+	batch := isolated()
 	batch.Queue(s.sql[extendSQL], consumer, messageID, token, until)
 	var answer row
 	found := false

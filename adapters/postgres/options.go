@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -57,24 +58,12 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Schema == "" {
-		o.Schema = DefaultSchema
-	}
-	if o.Table == "" {
-		o.Table = DefaultTable
-	}
-	if o.Ledger == "" {
-		o.Ledger = DefaultLedger
-	}
-	if o.Inbox == "" {
-		o.Inbox = o.Table + inboxSuffix
-	}
-	if o.PruneBatch == 0 {
-		o.PruneBatch = DefaultPruneBatch
-	}
-	if o.CommitIdleTimeout == 0 {
-		o.CommitIdleTimeout = DefaultCommitIdleTimeout
-	}
+	o.Schema = cmp.Or(o.Schema, DefaultSchema)
+	o.Table = cmp.Or(o.Table, DefaultTable)
+	o.Ledger = cmp.Or(o.Ledger, DefaultLedger)
+	o.Inbox = cmp.Or(o.Inbox, o.Table+inboxSuffix)
+	o.PruneBatch = cmp.Or(o.PruneBatch, DefaultPruneBatch)
+	o.CommitIdleTimeout = cmp.Or(o.CommitIdleTimeout, DefaultCommitIdleTimeout)
 	return o
 }
 

@@ -36,8 +36,7 @@ func (h *handle) prune(ctx context.Context, statement, table string, before time
 	total := 0
 	for {
 		var found, removed int
-		batch := &pgx.Batch{}
-		batch.Queue(isolationSQL)
+		batch := isolated()
 		batch.Queue(statement, cut, horizon, qualified)
 		err := h.send(ctx, op, batch, func(results pgx.BatchResults) error {
 			return results.QueryRow().Scan(&found, &removed, &horizon)
