@@ -2,10 +2,10 @@ package memory
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters/internal/claimtrace"
+	"github.com/effectonce/effectonce/adapters/internal/storeerror"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -45,7 +45,7 @@ func (h *Handle) BeginAs(ctx context.Context, consumer, messageID, nonce string,
 		return model.Record{}, false, err
 	}
 	if nonce == "" {
-		return model.Record{}, false, refused("begin as", "the nonce is empty")
+		return model.Record{}, false, errs.Refused("begin as", "the nonce is empty")
 	}
 	r, claimed, reopened := h.space.begin(key{consumer, messageID}, nonce, wallTime(now), lease)
 	claimtrace.ReportOrigin(ctx, reopened)
@@ -59,7 +59,7 @@ func (h *Handle) Complete(ctx context.Context, consumer, messageID string, now t
 	if err := checkInput(ctx, "complete", consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap("complete", h.space.complete(key{consumer, messageID}, wallTime(now)))
+	return errs.Wrap("complete", h.space.complete(key{consumer, messageID}, wallTime(now)))
 }
 
 // CompleteClaim marks a message as DONE if claim is current. It works after the end of the lease too, if no other
@@ -68,7 +68,7 @@ func (h *Handle) CompleteClaim(ctx context.Context, consumer, messageID string, 
 	if err := checkInput(ctx, "complete claim", consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap("complete claim", h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{}))
+	return errs.Wrap("complete claim", h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{}))
 }
 
 // CommitEffect is CompleteClaim that also writes the effect to the ledger, in the same step. If the message is already
@@ -77,7 +77,7 @@ func (h *Handle) CommitEffect(ctx context.Context, consumer, messageID string, c
 	if err := checkInput(ctx, "commit effect", consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap("commit effect", h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{effect: &effect}))
+	return errs.Wrap("commit effect", h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{effect: &effect}))
 }
 
 // CompleteResult is CompleteClaim that also stores a copy of result. A nil result and an empty result stay different.
@@ -87,13 +87,13 @@ func (h *Handle) CompleteResult(ctx context.Context, consumer, messageID string,
 	if err := checkInput(ctx, op, consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap(op, h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{result: result}))
+	return errs.Wrap(op, h.space.completeClaim(key{consumer, messageID}, claim.Token, wallTime(now), outcome{result: result}))
 }
 
 // Prune deletes every DONE record last updated before the given time, and returns how many it deleted. It scans in
 // batches, and other calls are served in between. A record that becomes DONE during the call may stay.
 func (h *Handle) Prune(ctx context.Context, before time.Time) (int, error) {
-	if err := checkContext(ctx, "prune"); err != nil {
+	if err := errs.CheckContext(ctx, "prune"); err != nil {
 		return 0, err
 	}
 	return h.space.prune(wallTime(before)), nil
@@ -101,10 +101,10 @@ func (h *Handle) Prune(ctx context.Context, before time.Time) (int, error) {
 
 // Lookup returns the record without changing it. It returns false if there is none.
 func (h *Handle) Lookup(ctx context.Context, consumer, messageID string) (model.Record, bool, error) {
-	if err := checkContext(ctx, "lookup"); err != nil {
+	if err := errs.CheckContext(ctx, "lookup"); err != nil {
 		return model.Record{}, false, err
 	}
-	if err := checkKey("lookup", consumer, messageID); err != nil {
+	if err := errs.CheckKey("lookup", consumer, messageID); err != nil {
 		return model.Record{}, false, err
 	}
 	r, found := h.space.lookup(key{consumer, messageID})
@@ -116,45 +116,22 @@ func checkLease(ctx context.Context, op, consumer, messageID string, now time.Ti
 		return err
 	}
 	if lease <= 0 {
-		return refused(op, "the lease is not positive")
+		return errs.Refused(op, "the lease is not positive")
 	}
 	return nil
 }
 
 func checkInput(ctx context.Context, op, consumer, messageID string, now time.Time) error {
-	if err := checkContext(ctx, op); err != nil {
+	if err := errs.CheckContext(ctx, op); err != nil {
 		return err
 	}
 	if now.IsZero() {
-		return refused(op, "now is zero")
+		return errs.Refused(op, "now is zero")
 	}
-	return checkKey(op, consumer, messageID)
+	return errs.CheckKey(op, consumer, messageID)
 }
 
-func checkKey(op, consumer, messageID string) error {
-	switch {
-	case consumer == "":
-		return refused(op, "the consumer is empty")
-	case messageID == "":
-		return refused(op, "the message id is empty")
-	}
-	return nil
-}
-
-func checkContext(ctx context.Context, op string) error {
-	return model.NoEffect(wrap(op, ctx.Err()))
-}
-
-func refused(op, why string) error {
-	return fmt.Errorf("memory: %s: %s: %w", op, why, model.ErrRefused)
-}
-
-func wrap(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("memory: %s: %w", op, err)
-}
+const errs storeerror.Package = "memory"
 
 // wallTime drops the monotonic clock reading, so that times are compared by the wall clock, like in every other store.
 func wallTime(t time.Time) time.Time { return t.Round(0) }

@@ -21,7 +21,7 @@ func (h *Handle) Release(ctx context.Context, consumer, messageID string, claim 
 	if visibleAt.IsZero() {
 		visibleAt = now
 	}
-	return wrap(op, h.space.release(key{consumer, messageID}, claim.Token, wallTime(now), wallTime(visibleAt), reason))
+	return errs.Wrap(op, h.space.release(key{consumer, messageID}, claim.Token, wallTime(now), wallTime(visibleAt), reason))
 }
 
 // Extend moves the end of the lease to now+lease and returns the record. It works after the end of the lease too, if no
@@ -32,7 +32,7 @@ func (h *Handle) Extend(ctx context.Context, consumer, messageID string, claim m
 		return model.Record{}, err
 	}
 	r, err := h.space.extend(key{consumer, messageID}, claim.Token, wallTime(now).Add(lease))
-	return r, wrap(op, err)
+	return r, errs.Wrap(op, err)
 }
 
 // Bury turns the message into a dead letter: its state becomes DEAD, and Begin refuses it with the reason. It works
@@ -43,7 +43,7 @@ func (h *Handle) Bury(ctx context.Context, consumer, messageID string, claim mod
 	if err := checkInput(ctx, op, consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap(op, h.space.bury(key{consumer, messageID}, claim.Token, wallTime(now), reason))
+	return errs.Wrap(op, h.space.bury(key{consumer, messageID}, claim.Token, wallTime(now), reason))
 }
 
 // Replay reopens a dead letter. The message can be claimed at once. It keeps its attempts and loses its reason, and
@@ -54,5 +54,5 @@ func (h *Handle) Replay(ctx context.Context, consumer, messageID string, now tim
 	if err := checkInput(ctx, op, consumer, messageID, now); err != nil {
 		return err
 	}
-	return wrap(op, h.space.replay(key{consumer, messageID}, wallTime(now)))
+	return errs.Wrap(op, h.space.replay(key{consumer, messageID}, wallTime(now)))
 }

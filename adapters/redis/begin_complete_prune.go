@@ -33,7 +33,7 @@ func (s *Store) Begin(ctx context.Context, consumer, messageID string, now time.
 // BeginAs is Begin with a nonce that identifies one delivery. See [model.Rebeginner].
 func (s *Store) BeginAs(ctx context.Context, consumer, messageID, nonce string, now time.Time, lease time.Duration) (model.Record, bool, error) {
 	if nonce == "" {
-		return model.Record{}, false, refused("begin as", "the nonce is empty")
+		return model.Record{}, false, errs.Refused("begin as", "the nonce is empty")
 	}
 	return s.begin(ctx, "begin as", consumer, messageID, nonce, now, lease)
 }
@@ -48,7 +48,7 @@ func (s *Store) begin(ctx context.Context, op, consumer, messageID, nonce string
 		return model.Record{}, false, err
 	}
 	if err := s.guard.CheckOnce(ctx, s.client); err != nil {
-		return model.Record{}, false, model.NoEffect(wrap(op, err))
+		return model.Record{}, false, model.NoEffect(errs.Wrap(op, err))
 	}
 	p, key := s.recordKey(consumer, messageID)
 	reply, err := s.run(ctx, s.scripts.begin, []string{key, p.counter}, at, until, nonce, s.partitions, p.number)
@@ -61,7 +61,7 @@ func (s *Store) begin(ctx context.Context, op, consumer, messageID, nonce string
 	}
 	record, err := parseRecord(fields[1:])
 	if err != nil {
-		return model.Record{}, false, wrap(op, err)
+		return model.Record{}, false, errs.Wrap(op, err)
 	}
 	reopened := fields[0] == int64(2)
 	claimtrace.ReportOrigin(ctx, reopened)
@@ -129,10 +129,10 @@ func (s *Store) CompleteResult(ctx context.Context, consumer, messageID string, 
 // Lookup returns the record without changing it. It returns false if there is none.
 func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.Record, bool, error) {
 	const op = "lookup"
-	if err := checkContext(ctx, op); err != nil {
+	if err := errs.CheckContext(ctx, op); err != nil {
 		return model.Record{}, false, err
 	}
-	if err := checkKey(op, consumer, messageID); err != nil {
+	if err := errs.CheckKey(op, consumer, messageID); err != nil {
 		return model.Record{}, false, err
 	}
 	_, key := s.recordKey(consumer, messageID)
@@ -149,7 +149,7 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 	}
 	record, err := parseRecord(fields)
 	if err != nil {
-		return model.Record{}, false, wrap(op, err)
+		return model.Record{}, false, errs.Wrap(op, err)
 	}
 	return record, true, nil
 }
@@ -161,7 +161,7 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 // one round trip, and two per batch.
 func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
 	const op = "prune"
-	if err := checkContext(ctx, op); err != nil {
+	if err := errs.CheckContext(ctx, op); err != nil {
 		return 0, err
 	}
 	partitions, err := s.withOldRecords(ctx, cutOff(before))
@@ -174,7 +174,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
 		n, err := s.prunePartition(ctx, p, cutOff(before))
 		removed += n
 		if err != nil && removed > 0 {
-			return removed, wrap(op, err)
+			return removed, errs.Wrap(op, err)
 		}
 		if err != nil {
 			return 0, failed(op, err)
@@ -244,10 +244,10 @@ func (s *Store) prunePartition(ctx context.Context, p *slot, before string) (int
 // checkInput checks the arguments that every call has, before it uses the network. It returns now in the form that the
 // scripts expect.
 func checkInput(ctx context.Context, op, consumer, messageID string, now time.Time) (string, error) {
-	if err := checkContext(ctx, op); err != nil {
+	if err := errs.CheckContext(ctx, op); err != nil {
 		return "", err
 	}
-	if err := checkKey(op, consumer, messageID); err != nil {
+	if err := errs.CheckKey(op, consumer, messageID); err != nil {
 		return "", err
 	}
 	return checkTime(op, "now", now)
@@ -262,9 +262,9 @@ func replyError(op string, reply any, err error) error {
 	case "ok":
 		return nil
 	case "absent":
-		return wrap(op, model.ErrNotFound)
+		return errs.Wrap(op, model.ErrNotFound)
 	case "fenced":
-		return wrap(op, model.ErrFenced)
+		return errs.Wrap(op, model.ErrFenced)
 	}
 	return fmt.Errorf("redis: %s: unexpected reply %v", op, reply)
 }

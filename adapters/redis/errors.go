@@ -1,14 +1,13 @@
 package redis
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"net"
 	"strings"
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/effectonce/effectonce/adapters/internal/storeerror"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -26,27 +25,14 @@ func refusals() []string {
 	}
 }
 
-func refused(op, why string) error {
-	return fmt.Errorf("redis: %s: %s: %w", op, why, model.ErrRefused)
-}
-
-func wrap(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("redis: %s: %w", op, err)
-}
-
-func checkContext(ctx context.Context, op string) error {
-	return model.NoEffect(wrap(op, ctx.Err()))
-}
+const errs storeerror.Package = "redis"
 
 // failed names the operation, and marks the error with [model.NoEffect] if it proves that nothing changed.
 func failed(op string, err error) error {
 	if neverSent(err) {
-		return model.NoEffect(wrap(op, err))
+		return model.NoEffect(errs.Wrap(op, err))
 	}
-	return wrap(op, err)
+	return errs.Wrap(op, err)
 }
 
 // isPoolFull compares texts, because older versions of go-redis export neither ErrPoolTimeout nor ErrPoolExhausted.

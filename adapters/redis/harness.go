@@ -233,5 +233,5 @@ func control(url, op, namespace string, do func(*goredis.Client) error) error {
 	if closing := client.Close(); err == nil {
 		err = closing
 	}
-	return wrap(op, err)
+	return errs.Wrap(op, err)
 }

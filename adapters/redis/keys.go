@@ -66,24 +66,14 @@ func checkNamespace(namespace string) error {
 	return nil
 }
 
-func checkKey(op, consumer, messageID string) error {
-	switch {
-	case consumer == "":
-		return refused(op, "the consumer is empty")
-	case messageID == "":
-		return refused(op, "the message id is empty")
-	}
-	return nil
-}
-
 // checkTime returns a time in the form that the scripts expect.
 func checkTime(op, what string, t time.Time) (string, error) {
 	if t.IsZero() {
-		return "", refused(op, what+" is zero")
+		return "", errs.Refused(op, what+" is zero")
 	}
 	micro, ok := microseconds(t)
 	if !ok {
-		return "", refused(op, what+" is "+t.UTC().Format(time.RFC3339)+", more than 2^53 µs away from 1970")
+		return "", errs.Refused(op, what+" is "+t.UTC().Format(time.RFC3339)+", more than 2^53 µs away from 1970")
 	}
 	return strconv.FormatInt(micro, 10), nil
 }
@@ -91,7 +81,7 @@ func checkTime(op, what string, t time.Time) (string, error) {
 // checkLease returns the end of a lease in the form that the scripts expect.
 func checkLease(op string, now time.Time, lease time.Duration) (string, error) {
 	if lease < time.Microsecond {
-		return "", refused(op, "the lease "+lease.String()+" is shorter than 1µs")
+		return "", errs.Refused(op, "the lease "+lease.String()+" is shorter than 1µs")
 	}
 	return checkTime(op, "the end of the lease", now.Add(lease))
 }

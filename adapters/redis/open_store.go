@@ -110,7 +110,7 @@ func (s *Store) Close() error {
 	if !s.owned {
 		return nil
 	}
-	return wrap("close", s.client.Close())
+	return errs.Wrap("close", s.client.Close())
 }
 
 // Warm returns an error if the server may lose records; see the package doc. Then it stores the number of partitions, or returns
@@ -157,14 +157,14 @@ func (s *Store) ServerTime(ctx context.Context) (_ time.Time, err error) {
 	if cluster, isCluster := server.(*goredis.ClusterClient); isCluster {
 		server, err = cluster.MasterForKey(ctx, layoutKey(s.namespace))
 		if err != nil {
-			return time.Time{}, wrap(op, err)
+			return time.Time{}, errs.Wrap(op, err)
 		}
 	}
 	now, err := server.Time(ctx).Result()
 	if redisguard.IsForbidden(err) {
 		err = fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	}
-	return now, wrap(op, err)
+	return now, errs.Wrap(op, err)
 }
 
 // Contract returns the facts about this store: increasing tokens, times in microseconds, the callers' clock. If your

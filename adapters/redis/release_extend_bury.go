@@ -55,7 +55,7 @@ func (s *Store) Extend(ctx context.Context, consumer, messageID string, claim mo
 		return model.Record{}, replyError(op, reply, err)
 	}
 	record, err := parseRecord(fields[1:])
-	return record, wrap(op, err)
+	return record, errs.Wrap(op, err)
 }
 
 // Bury turns the message into a dead letter: its state becomes DEAD, and Begin refuses it with the reason. It works
@@ -84,7 +84,7 @@ func (s *Store) Replay(ctx context.Context, consumer, messageID string, now time
 	p, key := s.recordKey(consumer, messageID)
 	reply, err := s.run(ctx, s.scripts.replay, []string{key, p.counter}, at, s.partitions, p.number)
 	if state := fmt.Sprint(reply); err == nil && (state == string(model.Processing) || state == string(model.Done)) {
-		return refused(op, "the record is "+state+", not DEAD")
+		return errs.Refused(op, "the record is "+state+", not DEAD")
 	}
 	return replyError(op, reply, err)
 }

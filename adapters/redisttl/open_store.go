@@ -12,6 +12,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/internal/redisguard"
+	"github.com/effectonce/effectonce/adapters/internal/storeerror"
 	"github.com/effectonce/effectonce/adapters/redis"
 	"github.com/effectonce/effectonce/model"
 )
@@ -115,7 +116,7 @@ func (s *Store) Close() error {
 	if !s.owned {
 		return nil
 	}
-	return wrap("close", s.client.Close())
+	return errs.Wrap("close", s.client.Close())
 }
 
 // Warm returns an error if the server may lose records; see the package doc. It also loads the scripts, so that the first call is as
@@ -174,24 +175,24 @@ func checkInput(ctx context.Context, op, consumer, messageID string, now time.Ti
 		return err
 	}
 	if now.IsZero() {
-		return refused(op, "now is zero")
+		return errs.Refused(op, "now is zero")
 	}
 	return nil
 }
 
 func checkKey(ctx context.Context, op, consumer, messageID string) error {
-	if err := checkContext(ctx, op); err != nil {
+	if err := errs.CheckContext(ctx, op); err != nil {
 		return err
 	}
 	if err := AcceptsKey(consumer, messageID); err != nil {
-		return refused(op, err.Error())
+		return errs.Refused(op, err.Error())
 	}
 	return nil
 }
 
 func checkLease(op string, lease time.Duration) error {
 	if lease < time.Millisecond {
-		return refused(op, "the lease "+lease.String()+" is shorter than 1ms")
+		return errs.Refused(op, "the lease "+lease.String()+" is shorter than 1ms")
 	}
 	return nil
 }
@@ -205,27 +206,14 @@ func milliseconds(d time.Duration) string {
 	return strconv.FormatInt(ms, 10)
 }
 
-func refused(op, why string) error {
-	return fmt.Errorf("redisttl: %s: %s: %w", op, why, model.ErrRefused)
-}
-
-func wrap(op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("redisttl: %s: %w", op, err)
-}
-
-func checkContext(ctx context.Context, op string) error {
-	return model.NoEffect(wrap(op, ctx.Err()))
-}
+const errs storeerror.Package = "redisttl"
 
 // failed names the operation, and marks the error with [model.NoEffect] if it proves that nothing changed.
 func failed(op string, err error) error {
 	if redis.Outcome(err) == model.NotApplied {
-		return model.NoEffect(wrap(op, err))
+		return model.NoEffect(errs.Wrap(op, err))
 	}
-	return wrap(op, err)
+	return errs.Wrap(op, err)
 }
 
 // parse reads the value of a key.

@@ -33,7 +33,7 @@ func (s *Store) Begin(ctx context.Context, consumer, messageID string, now time.
 		return model.Record{}, false, err
 	}
 	if err := s.guard.CheckOnce(ctx, s.client); err != nil {
-		return model.Record{}, false, model.NoEffect(wrap(op, err))
+		return model.Record{}, false, model.NoEffect(errs.Wrap(op, err))
 	}
 	key, token, began := s.key(consumer, messageID), rand.Text(), time.Now()
 	met, err := redis.Send(ctx, s.client, 1, "set", key, "p:"+token, "nx", "get", "px", milliseconds(lease))
@@ -45,7 +45,7 @@ func (s *Store) Begin(ctx context.Context, consumer, messageID string, now time.
 		return model.Record{}, false, failed(op, err)
 	}
 	record, err := parse(fmt.Sprint(met))
-	return record, false, wrap(op, err)
+	return record, false, errs.Wrap(op, err)
 }
 
 // Complete marks the claim that was made through this Store as DONE. If another worker holds the claim, or if it was
@@ -136,12 +136,12 @@ func (s *Store) Lookup(ctx context.Context, consumer, messageID string) (model.R
 		return model.Record{}, false, failed(op, err)
 	}
 	record, err := parse(fmt.Sprint(kept))
-	return record, err == nil, wrap(op, err)
+	return record, err == nil, errs.Wrap(op, err)
 }
 
 // Prune does nothing and returns 0, because Redis deletes old records by itself.
 func (s *Store) Prune(ctx context.Context, _ time.Time) (int, error) {
-	return 0, checkContext(ctx, "prune")
+	return 0, errs.CheckContext(ctx, "prune")
 }
 
 // checkClaim is checkInput for a call with a claim. It refuses a token with a colon, because such a token could match
@@ -151,7 +151,7 @@ func checkClaim(ctx context.Context, op, consumer, messageID string, claim model
 		return err
 	}
 	if claim.Token == "" || strings.Contains(claim.Token, ":") {
-		return wrap(op, fmt.Errorf("invalid token %q: %w", claim.Token, model.ErrFenced))
+		return errs.Wrap(op, fmt.Errorf("invalid token %q: %w", claim.Token, model.ErrFenced))
 	}
 	return nil
 }
@@ -165,9 +165,9 @@ func replyError(op string, reply any, err error) error {
 	case "ok":
 		return nil
 	case "absent":
-		return wrap(op, model.ErrNotFound)
+		return errs.Wrap(op, model.ErrNotFound)
 	case "fenced", "done":
-		return wrap(op, model.ErrFenced)
+		return errs.Wrap(op, model.ErrFenced)
 	}
 	return fmt.Errorf("redisttl: %s: unexpected reply %v", op, reply)
 }
