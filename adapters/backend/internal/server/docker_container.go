@@ -149,7 +149,7 @@ func prepareImage(ctx context.Context, o Options, name, kit string, steps *progr
 }
 
 func missingImage(o Options, name, cause string) error {
-	return Missing(o, name, cause+"\n"+imageRemedy+imageDefaultsOf(name).variable)
+	return Missing(o, name, cause+"\n"+imageRemedy+o.sourceOf(name).imageVariable)
 }
 
 func startDockerCommand(name string, cmd *exec.Cmd, steps *progress) (*containerServer, error) {

@@ -35,14 +35,25 @@ func (s *Server) Env() []string {
 	return []string{EnvBackend + "=" + string(KindDSN), EnvRequire + "=" + requireNone, addressVariable(s.Name) + "=" + s.dsn}
 }
 
-// addressVariable names the variable with the address of an existing server.
-func addressVariable(server string) string {
-	return map[string]string{NamePostgres: EnvPostgresDSN, NameRedis: EnvRedisURL, NameMariaDB: EnvMariaDBDSN, NameRabbitMQ: EnvRabbitMQURL}[server]
+// source says where one server can come from.
+type source struct {
+	address, addressVariable string // of an existing server
+	image, imageVariable     string // the image that the user has named, or ""
+	defaultImage             string // the major version that localImage has, because the kit's own tests run on that
 }
 
-func (o Options) address(server string) string {
-	return map[string]string{NamePostgres: o.PostgresDSN, NameRedis: o.RedisURL, NameMariaDB: o.MariaDBDSN, NameRabbitMQ: o.RabbitMQURL}[server]
+// sourceOf returns the zero value for an unknown name.
+func (o Options) sourceOf(name string) source {
+	return map[string]source{
+		NamePostgres: {o.PostgresDSN, EnvPostgresDSN, o.PostgresImage, EnvPostgresImage, "postgres:17"},
+		NameRedis:    {o.RedisURL, EnvRedisURL, o.RedisImage, EnvRedisImage, "redis:8.2"},
+		NameMariaDB:  {o.MariaDBDSN, EnvMariaDBDSN, o.MariaDBImage, EnvMariaDBImage, "mariadb:11.8"},
+		NameRabbitMQ: {o.RabbitMQURL, EnvRabbitMQURL, o.RabbitMQImage, EnvRabbitMQImage, "rabbitmq:4.0"},
+	}[name]
 }
+
+// addressVariable names the variable with the address of an existing server.
+func addressVariable(name string) string { return Options{}.sourceOf(name).addressVariable }
 
 // FromEnv reads Options from the environment. An invalid value is an error that names the variable and the value, so that
 // a misspelled EFFECTONCE_REQUIRE cannot turn a failure into a skip. A connection string is checked when its server is opened,

@@ -33,13 +33,13 @@ func (by Opener) Open(ctx context.Context, o Options) (*Server, error) {
 		return by.openForcedContainer(ctx, o)
 	case o.Force == KindProcess:
 		return by.startProcess(ctx, o)
-	case o.address(by.Name) != "":
+	case o.sourceOf(by.Name).address != "":
 		return by.openExisting(ctx, o)
 	case o.Force == KindDSN:
 		return nil, Missing(o, by.Name, fmt.Sprintf("%s=dsn, but %s is not set", EnvBackend, addressVariable(by.Name)))
 	case len(o.Settings) > 0:
 		return by.OpenProcess(ctx, o, "settings need a private process")
-	case o.namedImage(by.Name) != "":
+	case o.sourceOf(by.Name).image != "":
 		return by.openNamedImage(ctx, o)
 	}
 	return by.openInstalled(ctx, o)
@@ -53,7 +53,7 @@ func (by Opener) openExisting(ctx context.Context, o Options) (*Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, StartTimeout(o))
 	defer cancel()
 	connect := func(ctx context.Context) (*Server, error) {
-		return by.Connect(ctx, connstring.Trim(o.address(by.Name)))
+		return by.Connect(ctx, connstring.Trim(o.sourceOf(by.Name).address))
 	}
 	s, err := connect(ctx)
 	if err != nil {
@@ -101,9 +101,9 @@ func (by Opener) openForcedContainer(ctx context.Context, o Options) (*Server, e
 
 // openNamedImage never takes another server, because a verdict can depend on the version.
 func (by Opener) openNamedImage(ctx context.Context, o Options) (*Server, error) {
-	otherServer := "To test on another server, unset " + imageDefaultsOf(by.Name).variable + "."
+	otherServer := "To test on another server, unset " + o.sourceOf(by.Name).imageVariable + "."
 	if !hasEngine(ctx, o) {
-		return nil, by.noContainer(o, "the image "+o.namedImage(by.Name)+" needs Docker, and no engine answers", otherServer)
+		return nil, by.noContainer(o, "the image "+o.sourceOf(by.Name).image+" needs Docker, and no engine answers", otherServer)
 	}
 	s, err := by.startInContainer(ctx, o)
 	if err != nil && ctx.Err() == nil {
@@ -139,7 +139,7 @@ func (by Opener) noContainer(o Options, cause, alternative string) error {
 // noteUnusedImage tells the user that s is not of the image that the options name. The note is also in the Version, because a CI
 // job has no terminal, and reports show the Version.
 func (s *Server) noteUnusedImage(o Options, reason string) {
-	image := o.namedImage(s.Name)
+	image := o.sourceOf(s.Name).image
 	if image == "" || o.Force == KindProcess || o.Force == KindDSN {
 		return // the user has ruled out containers
 	}
