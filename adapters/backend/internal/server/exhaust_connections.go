@@ -6,53 +6,33 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // ExhaustFunc uses up a server's connections until release is called.
 type ExhaustFunc func(context.Context) (release func(context.Context) error, err error)
 
-// starvation records whether the server's connections are exhausted on purpose. Only one starvation runs at a time.
-type starvation struct {
-	mu  sync.Mutex
-	now bool
-}
-
 // ErrStarved means that Starve was called twice.
 var ErrStarved = errors.New("its connections are already exhausted")
 
-// begin marks the server as starved. end removes the mark.
-func (s *starvation) begin() (end func(), err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.now {
-		return nil, ErrStarved
-	}
-	s.now = true
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.now = false
-	}, nil
-}
-
-// starve returns the function Server.Starve for a server whose connections exhaust uses up.
-func (s *starvation) starve(name string, exhaust ExhaustFunc) ExhaustFunc {
+// starve returns the function Server.Starve for a server whose connections exhaust uses up. Only one starvation runs at a time.
+func starve(name string, exhaust ExhaustFunc) ExhaustFunc {
+	var isStarved atomic.Bool
 	return func(ctx context.Context) (func(context.Context) error, error) {
-		end, err := s.begin()
-		if err != nil {
-			return nil, fmt.Errorf("backend: %s: starve: %w", name, err)
+		if !isStarved.CompareAndSwap(false, true) {
+			return nil, fmt.Errorf("backend: %s: starve: %w", name, ErrStarved)
 		}
 		release, err := exhaust(ctx)
 		if err != nil {
-			end()
+			isStarved.Store(false)
 			return nil, fmt.Errorf("backend: %s: starve: %w", name, err)
 		}
 		var once sync.Once
 		var released error
 		return func(ctx context.Context) error {
 			once.Do(func() {
-				defer end()
+				defer isStarved.Store(false)
 				if err := release(ctx); err != nil {
 					released = fmt.Errorf("backend: %s: release: %w", name, err)
 				}

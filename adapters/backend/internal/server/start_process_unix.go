@@ -279,7 +279,7 @@ func (p *Process) Server(url, description string, exhaust ExhaustFunc) *Server {
 	return &Server{
 		Name: p.name, Kind: KindProcess, Addr: Loopback(p.Port), Description: description, Version: p.Version,
 		Kill: p.Kill, Restart: p.Restart, Pause: p.Pause, Resume: p.Resume, Stop: p.Stop,
-		Starve: new(starvation).starve(p.name, exhaust),
+		Starve: starve(p.name, exhaust),
 		dsn:    url, private: p, close: p.Close,
 	}
 }
