@@ -147,8 +147,7 @@ func (a *Admin) awaitNone(ctx context.Context, op, namespace, count string) erro
 	if _, err := namespaceOptions(namespace); err != nil {
 		return err
 	}
-	tick := time.NewTicker(settlePoll)
-	defer tick.Stop()
+	tick := time.Tick(settlePoll)
 	for {
 		var left int
 		if err := a.pool.QueryRow(ctx, count, namespace).Scan(&left); err != nil {
@@ -158,7 +157,7 @@ func (a *Admin) awaitNone(ctx context.Context, op, namespace, count string) erro
 			return nil
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return fmt.Errorf("postgres: %s: %d sessions of %q are left: %w", op, left, namespace, ctx.Err())
 		}

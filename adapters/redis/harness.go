@@ -159,8 +159,7 @@ func Control(ctx context.Context, addr string) error {
 // A Store sets the client name before it sends the first request, so no connection is missed.
 func Settled(ctx context.Context, url, namespace string) error {
 	return control(url, "settled", namespace, func(client *goredis.Client) error {
-		tick := time.NewTicker(settlePause)
-		defer tick.Stop()
+		tick := time.Tick(settlePause)
 		for quiet := 0; quiet < quietRounds; {
 			list, err := listClients(ctx, client)
 			switch {
@@ -180,7 +179,7 @@ func Settled(ctx context.Context, url, namespace string) error {
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
-			case <-tick.C:
+			case <-tick:
 			}
 		}
 		return nil

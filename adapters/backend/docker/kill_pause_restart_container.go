@@ -121,14 +121,13 @@ type answersOnPort struct{ *server }
 
 // WaitUntilReady implements testcontainers' wait.Strategy.
 func (a answersOnPort) WaitUntilReady(ctx context.Context, target wait.StrategyTarget) error {
-	poll := time.NewTicker(20 * time.Millisecond)
-	defer poll.Stop()
+	poll := time.Tick(20 * time.Millisecond)
 	last := errors.New("no attempt yet")
 	for {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s does not answer at %s: %w (last attempt: %w)", a.config.name, a.addr(), ctx.Err(), last)
-		case <-poll.C:
+		case <-poll:
 		}
 		state, err := target.State(ctx)
 		if err != nil {

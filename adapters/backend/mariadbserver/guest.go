@@ -78,12 +78,11 @@ func (g *mariaDBGuest) takeLock(ctx context.Context) error {
 // keepLock takes the lock again whenever the connection broke. At the end it removes the marker.
 func (g *mariaDBGuest) keepLock(ctx context.Context) {
 	defer close(g.left)
-	look := time.NewTicker(server.RenewEvery)
-	defer look.Stop()
+	look := time.Tick(server.RenewEvery)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case <-look.C:
+		case <-look:
 			if used, err := isMariaDBLocked(ctx, g.db, g.marker.name); err == nil && !used {
 				_ = g.takeLock(ctx) // after an error the next look tries again
 			}

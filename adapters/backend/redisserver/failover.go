@@ -160,8 +160,7 @@ func (p *Pair) waitForReplica(ctx context.Context) error {
 		return err
 	}
 	return withClient(p.replica, func(c *redis.Client) error {
-		poll := time.NewTicker(replicationPoll)
-		defer poll.Stop()
+		poll := time.Tick(replicationPoll)
 		for {
 			here, err := replicaOffset(ctx, c, p.Primary.Addr)
 			if err == nil && here >= there {
@@ -170,7 +169,7 @@ func (p *Pair) waitForReplica(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 				return fmt.Errorf("the replica is at offset %d of %d: %w (last: %w)", here, there, ctx.Err(), err)
-			case <-poll.C:
+			case <-poll:
 			}
 		}
 	})

@@ -68,11 +68,10 @@ func (g *redisGuest) renew(ctx context.Context) error {
 // keepAlive renews the key. At the end it ignores errors, because the next run removes what is left.
 func (g *redisGuest) keepAlive(ctx context.Context) {
 	defer close(g.left)
-	tick := time.NewTicker(server.RenewEvery)
-	defer tick.Stop()
+	tick := time.Tick(server.RenewEvery)
 	for {
 		select {
-		case <-tick.C:
+		case <-tick:
 			_ = g.renew(ctx) // after an error the next attempt connects again
 		case <-ctx.Done():
 			ctx, cancel := context.WithTimeout(context.Background(), server.LeaveLimit)

@@ -72,12 +72,11 @@ func TakeConnections(connect ConnectFunc, isFull func(error) bool) ExhaustFunc {
 		}
 		go func() {
 			defer close(h.done)
-			poll := time.NewTicker(starvePoll)
-			defer poll.Stop()
+			poll := time.Tick(starvePoll)
 			for h.isFull(h.takeUntilRefused(on)) { // any other error: the server was killed or stopped, or release was called
 				select {
 				case <-on.Done():
-				case <-poll.C:
+				case <-poll:
 				}
 			}
 		}()
@@ -95,8 +94,7 @@ const takeAttempts = 10
 // takeAll opens connections until the server refuses with "too many connections".
 func (h *heldConnections) takeAll(ctx context.Context) (err error) {
 	h.takeOnEachCore(ctx)
-	poll := time.NewTicker(starvePoll)
-	defer poll.Stop()
+	poll := time.Tick(starvePoll)
 	for range takeAttempts {
 		if err = h.takeUntilRefused(ctx); h.isFull(err) {
 			return nil
@@ -104,7 +102,7 @@ func (h *heldConnections) takeAll(ctx context.Context) (err error) {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-poll.C:
+		case <-poll:
 		}
 	}
 	return err
@@ -146,8 +144,7 @@ func (h *heldConnections) release(ctx context.Context) int {
 // waitUntilFree waits until the server accepts a connection again: its processes end a little after their connections. It
 // also returns if the server is down.
 func (h *heldConnections) waitUntilFree(ctx context.Context) error {
-	poll := time.NewTicker(starvePoll)
-	defer poll.Stop()
+	poll := time.Tick(starvePoll)
 	for {
 		disconnect, err := h.connect(ctx)
 		if err == nil {
@@ -159,7 +156,7 @@ func (h *heldConnections) waitUntilFree(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("the server still refuses connections: %w (last: %w)", ctx.Err(), err)
-		case <-poll.C:
+		case <-poll:
 		}
 	}
 }

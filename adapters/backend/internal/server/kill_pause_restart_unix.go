@@ -59,8 +59,7 @@ func isStopped(pid int) bool {
 // signalUntil sends the signal to all processes of the server until done is true twice in a row. Once is too few, because a
 // process may fork while the list is read.
 func (p *Process) signalUntil(ctx context.Context, sig syscall.Signal, done func(pids []int) bool) error {
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
+	poll := time.Tick(time.Millisecond)
 	quiet := 0
 	for {
 		pids, err := p.FindProcesses(ctx)
@@ -80,7 +79,7 @@ func (p *Process) signalUntil(ctx context.Context, sig syscall.Signal, done func
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("processes %v did not react to %v: %w", pids, sig, ctx.Err())
-		case <-poll.C:
+		case <-poll:
 		}
 	}
 }
@@ -154,8 +153,7 @@ const resendStopAfter = 100 * time.Millisecond
 
 // stopFirstProcess sends the stop signal to the server's first process and waits until that has ended.
 func (p *Process) stopFirstProcess(ctx context.Context) error {
-	again := time.NewTicker(resendStopAfter)
-	defer again.Stop()
+	again := time.Tick(resendStopAfter)
 	for {
 		if err := p.cmd.Process.Signal(p.StopSignal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			return err
@@ -165,7 +163,7 @@ func (p *Process) stopFirstProcess(ctx context.Context) error {
 			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("it did not react to %v: %w%s", p.StopSignal, ctx.Err(), p.logTail())
-		case <-again.C:
+		case <-again:
 		}
 	}
 }

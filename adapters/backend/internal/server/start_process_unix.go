@@ -207,8 +207,7 @@ func (p *Process) start(ctx context.Context, port int) error {
 		_ = cmd.Wait() // the log says how it ended
 	})
 
-	poll := time.NewTicker(pollEvery)
-	defer poll.Stop()
+	poll := time.Tick(pollEvery)
 	last := errNoAttempt
 	for {
 		select {
@@ -220,7 +219,7 @@ func (p *Process) start(ctx context.Context, port int) error {
 			return err
 		case <-ctx.Done():
 			return fmt.Errorf("%s does not answer: %w (last attempt: %w)%s", filepath.Base(cmd.Path), ctx.Err(), last, p.logTail())
-		case <-poll.C:
+		case <-poll:
 			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 			err := p.Ready(attempt, port, cmd.Process.Pid)
 			cancel()
