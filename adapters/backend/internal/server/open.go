@@ -81,6 +81,9 @@ func (by Opener) OpenProcess(ctx context.Context, o Options, reason string) (*Se
 }
 
 func (by Opener) startProcess(ctx context.Context, o Options) (*Server, error) {
+	if !canStartProcesses {
+		return nil, Missing(o, by.Name, "private processes need Linux or macOS; set "+addressVariable(by.Name))
+	}
 	if err := checkFileDescriptors(); err != nil {
 		return nil, explainShortage(err)
 	}

@@ -1,5 +1,3 @@
-//go:build unix
-
 package server
 
 import (
@@ -10,7 +8,6 @@ import (
 	"os/exec"
 	"runtime"
 	"strconv"
-	"syscall"
 	"time"
 )
 
@@ -161,18 +158,18 @@ type cleanupProcess struct {
 }
 
 // shellCommand prepares a shell script that gets the folder as $1 and runs as cred; nil: as this program's user.
-func shellCommand(ctx context.Context, cred *syscall.Credential, text, dir string) *exec.Cmd {
+func shellCommand(ctx context.Context, cred *credential, text, dir string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", text, "effectonce-cleanup", dir, strconv.FormatBool(hasProc()))
 	cmd.Dir = "/"
 	cmd.Env = []string{"PATH=/usr/bin:/bin:/usr/sbin:/sbin:/usr/local/sbin", "LC_ALL=C"}
 	// In a session of its own the cleanup process survives Ctrl-C and a closed terminal.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: cred}
+	cmd.SysProcAttr = sessionOf(cred)
 	return cmd
 }
 
 // startCleanupProcess starts the cleanup for a folder and for a server that will run as cred. Call it before the folder
 // exists, so that a crash at any moment leaves nothing behind.
-func startCleanupProcess(dir string, cred *syscall.Credential) (*cleanupProcess, error) {
+func startCleanupProcess(dir string, cred *credential) (*cleanupProcess, error) {
 	if !hasProc() && shellCommand(context.Background(), nil, "command -v lsof", dir).Run() != nil {
 		return nil, errors.New("cleanup process: install lsof, which finds the server's processes")
 	}

@@ -1,5 +1,3 @@
-//go:build unix
-
 package server
 
 import (
@@ -32,8 +30,8 @@ var errNoAttempt = errors.New("no attempt yet")
 
 // Process is a private server: its folder, its cleanup process and, while it runs, the server process itself.
 type Process struct {
-	Dir  string              // holds the log, and the data if the server keeps any; closed to other users
-	Cred *syscall.Credential // the server's user; nil: this program's
+	Dir  string      // holds the log, and the data if the server keeps any; closed to other users
+	Cred *credential // the server's user; nil: this program's
 	// Password protects the server from other users of this machine, who can reach its port, too. A Postgres superuser can
 	// run programs (COPY ... FROM PROGRAM), and a Redis client can write files (CONFIG SET dir). It must never be an
 	// argument of a process, because everybody can read those.
@@ -87,7 +85,7 @@ func NewProcess(name string, users ...string) (*Process, error) {
 
 // unprivilegedUser returns the first of these users that exists, or nobody. It returns nil unless this program runs as
 // root. Postgres refuses to run as root, and the other servers do not need it.
-func unprivilegedUser(names []string) (*syscall.Credential, error) {
+func unprivilegedUser(names []string) (*credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
@@ -101,7 +99,7 @@ func unprivilegedUser(names []string) (*syscall.Credential, error) {
 		if err := errors.Join(errUID, errGID); err != nil {
 			return nil, fmt.Errorf("user %s: %w", name, err)
 		}
-		return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
+		return &credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 	}
 	return nil, fmt.Errorf("running as root, but the server needs another user, and none of these exists: %v, nobody", names)
 }
@@ -139,7 +137,7 @@ func (p *Process) command(ctx context.Context, argv []string) (*exec.Cmd, error)
 		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+libs)
 	}
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: p.Cred}
+	cmd.SysProcAttr = sessionOf(p.Cred)
 	return cmd, nil
 }
 
@@ -282,3 +280,7 @@ func (p *Process) Server(url, description string, exhaust ExhaustFunc) *Server {
 		dsn:    url, private: p, close: p.Close,
 	}
 }
+
+// OwnSession starts a child in a session of its own. Ctrl-C then reaches only this program, which stops its servers
+// itself.
+func OwnSession() *syscall.SysProcAttr { return sessionOf(nil) }

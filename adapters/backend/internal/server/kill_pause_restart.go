@@ -1,5 +1,3 @@
-//go:build unix
-
 package server
 
 import (
@@ -17,7 +15,7 @@ import (
 )
 
 // FindProcesses lists the server's live processes, the parent first if it is alive. It finds them by their working
-// directory, as the server's own user; cleanup_after_crash_unix.go explains why.
+// directory, as the server's own user; cleanup_after_crash.go explains why.
 func (p *Process) FindProcesses(ctx context.Context) ([]int, error) {
 	found, err := shellCommand(ctx, p.Cred, findProcessesScript+`find_processes; echo $pids`, p.Dir).Output()
 	if err != nil {
@@ -73,7 +71,7 @@ func (p *Process) signalUntil(ctx context.Context, sig syscall.Signal, done func
 		} else {
 			quiet = 0
 			for _, pid := range pids {
-				_ = syscall.Kill(pid, sig) // an error means that it is gone; the next pass will see that
+				_ = sendSignal(pid, sig) // an error means that it is gone; the next pass will see that
 			}
 		}
 		select {
@@ -185,7 +183,7 @@ func (p *Process) Pause(ctx context.Context) error {
 		if !p.running() {
 			return errors.New("it is not running")
 		}
-		return p.signalUntil(ctx, syscall.SIGSTOP, func(pids []int) bool {
+		return p.signalUntil(ctx, pauseSignal, func(pids []int) bool {
 			return !slices.ContainsFunc(pids, func(pid int) bool { return !isStopped(pid) })
 		})
 	})
@@ -194,6 +192,6 @@ func (p *Process) Pause(ctx context.Context) error {
 // Resume implements Server.Resume.
 func (p *Process) Resume(ctx context.Context) error {
 	return p.locked("resume", func() error {
-		return p.signalUntil(ctx, syscall.SIGCONT, func(pids []int) bool { return !slices.ContainsFunc(pids, isStopped) })
+		return p.signalUntil(ctx, resumeSignal, func(pids []int) bool { return !slices.ContainsFunc(pids, isStopped) })
 	})
 }
