@@ -44,11 +44,7 @@ func (c *Connection) addressFor(node string) (*net.TCPAddr, error) {
 }
 
 func (c *Connection) accept(l net.Listener, node string) {
-	for {
-		client, err := shortage.Accept(l)
-		if err != nil {
-			return // Cut closed the listener
-		}
+	for client := range shortage.Clients(l) {
 		c.mu.Lock()
 		if c.cut {
 			client.Close()

@@ -51,11 +51,7 @@ func (s *space) listenOnSocket() {
 		return // the marker is enough for a process that runs
 	}
 	s.running.Go(func() {
-		for {
-			conn, err := shortage.Accept(socket)
-			if err != nil {
-				return
-			}
+		for conn := range shortage.Clients(socket) {
 			conn.Close()
 		}
 	})

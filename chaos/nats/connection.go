@@ -101,11 +101,7 @@ func (c *Connection) Received() uint64 {
 }
 
 func (c *Connection) accept() {
-	for {
-		client, err := shortage.Accept(c.listener)
-		if err != nil {
-			return // closed
-		}
+	for client := range shortage.Clients(c.listener) {
 		upstream, err := net.Dial("tcp", c.server.server.Addr().String())
 		if err != nil {
 			shortage.Note(err)

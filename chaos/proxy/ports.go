@@ -43,16 +43,8 @@ func (p *Proxy) AddServer(upstream string) (addr string, err error) {
 
 func (p *Proxy) accept(at *port) {
 	defer p.running.Done()
-	for {
-		client, err := shortage.Accept(at.listener)
-		if err != nil {
-			return // the listener was closed
-		}
-		p.running.Add(1)
-		go func() {
-			defer p.running.Done()
-			p.connect(at, client.(*net.TCPConn))
-		}()
+	for client := range shortage.Clients(at.listener) {
+		p.running.Go(func() { p.connect(at, client.(*net.TCPConn)) })
 	}
 }
 

@@ -88,11 +88,7 @@ func (s *Space) Connect(o Options) (*Connection, error) {
 }
 
 func (c *Connection) accept() {
-	for {
-		client, err := shortage.Accept(c.listener)
-		if err != nil {
-			return // Cut has closed the listener
-		}
+	for client := range shortage.Clients(c.listener) {
 		c.running.Go(func() { c.serve(client) })
 	}
 }

@@ -2,6 +2,7 @@ package shortage_test
 
 import (
 	"errors"
+	"iter"
 	"net"
 	"syscall"
 	"testing"
@@ -46,8 +47,12 @@ func TestAcceptOutlastsShortage(t *testing.T) {
 	defer client.Close()
 
 	listener := &limitedListener{Listener: socket, t: t}
-	conn, err := shortage.Accept(listener)
-	must(t, err)
+	accept, stop := iter.Pull(shortage.Clients(listener))
+	defer stop()
+	conn, ok := accept()
+	if !ok {
+		t.Fatal("the shortage ended the loop")
+	}
 	defer conn.Close()
 	if !errors.Is(listener.refusal, syscall.EMFILE) {
 		t.Fatalf("the first attempt ended with %v", listener.refusal)
@@ -57,7 +62,7 @@ func TestAcceptOutlastsShortage(t *testing.T) {
 	}
 
 	must(t, socket.Close())
-	if _, err := shortage.Accept(listener); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("a closed listener returned %v", err)
+	if _, ok := accept(); ok {
+		t.Error("a closed listener yielded a connection")
 	}
 }

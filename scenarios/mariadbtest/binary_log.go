@@ -39,11 +39,7 @@ func (d *databases) allowTriggers(ctx context.Context, db *database) (login, err
 	}
 	onQuery := func(c *connection, query string) error { return d.runScript(alive, c, db.login.account, query) }
 	go func() {
-		for {
-			client, err := shortage.Accept(listener)
-			if err != nil {
-				return
-			}
+		for client := range shortage.Clients(listener) {
 			go relay(alive, client, d.addr, onQuery)
 		}
 	}()

@@ -24,11 +24,7 @@ func (g *guard) listen() (*pgx.ConnConfig, error) {
 	}
 	context.AfterFunc(g.alive, func() { _ = listener.Close() })
 	go func() {
-		for {
-			client, err := shortage.Accept(listener)
-			if err != nil {
-				return
-			}
+		for client := range shortage.Clients(listener) {
 			go g.serve(client)
 		}
 	}()

@@ -27,11 +27,7 @@ func listenBare(alive context.Context, o *redis.Options, collisions *keyCollisio
 	}
 	context.AfterFunc(alive, func() { _ = l.Close() })
 	go func() {
-		for {
-			client, err := shortage.Accept(l)
-			if err != nil {
-				return
-			}
+		for client := range shortage.Clients(l) {
 			go relay(alive, client, o, collisions)
 		}
 	}()

@@ -40,11 +40,7 @@ func (s *Server) openTunnel() error {
 	running.Add(1)
 	go untilClosed(func() {
 		defer running.Done()
-		for {
-			client, err := shortage.Accept(listener)
-			if err != nil {
-				return
-			}
+		for client := range shortage.Clients(listener) {
 			running.Go(func() { s.tunnel.serve(alive, client, upstream) })
 		}
 	})

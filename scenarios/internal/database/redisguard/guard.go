@@ -81,11 +81,7 @@ func Open(ctx context.Context, server *redis.Options) (_ *Guard, err error) {
 }
 
 func (g *Guard) accept(ctx context.Context) {
-	for {
-		client, err := shortage.Accept(g.listener)
-		if err != nil {
-			return
-		}
+	for client := range shortage.Clients(g.listener) {
 		g.serving.Go(func() { g.serve(ctx, client) })
 	}
 }

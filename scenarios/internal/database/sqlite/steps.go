@@ -36,7 +36,7 @@ func ListenForSteps() (*Steps, error) {
 	}
 	steps := &Steps{listener: listener, respell: newRespeller()}
 	go func() {
-		for c, err := shortage.Accept(listener); err == nil; c, err = shortage.Accept(listener) {
+		for c := range shortage.Clients(listener) {
 			go steps.serve(c)
 		}
 	}()
