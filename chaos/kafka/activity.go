@@ -41,9 +41,6 @@ func (c *Connection) Activity(group, topic string) Activity {
 func (c *Connection) OnRebalance(notify func()) { c.onRebalance.Store(&notify) }
 
 func (l *link) findCoordinator(q *request, message *kmsg.FindCoordinatorRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	l.mu.Lock()
 	for _, key := range append(message.CoordinatorKeys, message.CoordinatorKey) {
 		l.seen.sought[key] = true
@@ -54,9 +51,6 @@ func (l *link) findCoordinator(q *request, message *kmsg.FindCoordinatorRequest)
 
 // membership forwards a SyncGroup, a Heartbeat or a LeaveGroup, and notes whether the member has its assignment afterwards.
 func (l *link) membership(q *request) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	reply, err := l.forward(q)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// decodeIfRead decodes the requests that [link.answer] reads.
+func decodeIfRead(q *request) error {
+	switch kmsg.Key(q.message.Key()) {
+	case kmsg.Metadata, kmsg.FindCoordinator, kmsg.Produce, kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat,
+		kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn:
+		return q.decode()
+	}
+	return nil
+}
+
 // answer returns the reply to a request, nil if the consumer expects none. Most requests pass unread.
 func (l *link) answer(q *request) ([]byte, error) {
 	switch message := q.message.(type) {
@@ -83,9 +93,6 @@ func withoutJoin(key kmsg.Key) bool {
 }
 
 func (l *link) metadata(q *request, message *kmsg.MetadataRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	l.mu.Lock()
 	for _, t := range message.Topics {
 		if t.Topic != nil {

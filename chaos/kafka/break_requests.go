@@ -19,6 +19,9 @@ func (c *Connection) OnRequest(decide func(name string, hasReply bool) (refuse, 
 var errRequestLost = errors.New("kafka: the request is lost on purpose")
 
 func (l *link) answerOrBreak(q *request) ([]byte, error) {
+	if err := decodeIfRead(q); err != nil {
+		return nil, err
+	}
 	refuse, loseReply := l.faultFor(q)
 	if refuse {
 		return l.refuseRequest(q)
@@ -49,17 +52,15 @@ func (l *link) faultFor(q *request) (refuse, loseReply bool) {
 func (l *link) namesOf(q *request) (names []string) {
 	switch message := q.message.(type) {
 	case *kmsg.ProduceRequest:
-		_ = q.decode() // link.answer decodes it again, and reports the error
 		for _, t := range message.Topics {
 			names = append(names, "publish to "+l.topicName(t.Topic, t.TopicID))
 		}
 	case *kmsg.OffsetCommitRequest:
-		_ = q.decode()
 		for _, t := range message.Topics {
 			names = append(names, "commit of "+l.topicName(t.Topic, t.TopicID))
 		}
 	case *kmsg.EndTxnRequest:
-		if q.decode() == nil && message.Commit {
+		if message.Commit {
 			return []string{"commit of a transaction"}
 		}
 		return []string{"abort of a transaction"}

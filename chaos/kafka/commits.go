@@ -11,9 +11,6 @@ var errReplyLost = errors.New("kafka: the reply is lost on purpose")
 
 // commit asks OnCommit what happens to an OffsetCommit.
 func (l *link) commit(q *request, message *kmsg.OffsetCommitRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	answer := Pass
 	if l.options.OnCommit != nil {
 		for _, t := range message.Topics {

@@ -15,9 +15,6 @@ type topicPartition struct {
 }
 
 func (l *link) fetch(q *request, message *kmsg.FetchRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	l.followSession(message)
 	l.mu.Lock()
 	for tp := range l.fetching {

@@ -11,9 +11,6 @@ import (
 // join forwards a JoinGroup and learns from the reply which member the consumer is. The reply may take as long as a
 // rebalance.
 func (l *link) join(q *request, message *kmsg.JoinGroupRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	m := member{message.Group, message.MemberID} // the id is empty at the first join
 	l.broker.noteSubscription(message)
 	l.expiring.Lock()

@@ -26,9 +26,6 @@ func (b *Broker) LacksAcks(topic string) (lacks bool) {
 }
 
 func (l *link) produce(q *request, message *kmsg.ProduceRequest) (reply []byte, err error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	for _, t := range message.Topics {
 		l.broker.withTraffic(l.topicName(t.Topic, t.TopicID), func(t *traffic) {
 			t.isWritten = true

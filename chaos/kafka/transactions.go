@@ -18,9 +18,6 @@ type transaction struct {
 
 // commitInTransaction notes offsets that count once their transaction has committed.
 func (l *link) commitInTransaction(q *request, message *kmsg.TxnOffsetCommitRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	var commits []Commit
 	for _, t := range message.Topics {
 		for _, p := range t.Partitions {
@@ -36,9 +33,6 @@ func (l *link) commitInTransaction(q *request, message *kmsg.TxnOffsetCommitRequ
 
 // endTransaction reports the offsets of a transaction that has committed.
 func (l *link) endTransaction(q *request, message *kmsg.EndTxnRequest) ([]byte, error) {
-	if err := q.decode(); err != nil {
-		return nil, err
-	}
 	reply, err := l.forward(q)
 	if err != nil {
 		return nil, err
