@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -42,7 +43,7 @@ func (b *Broker) Traffic(topic string) (groups []string, isWritten bool) {
 }
 
 // ReadAt returns when a consumer first got a record; zero: none has.
-func (b *Broker) ReadAt(topic string, r Record) (at time.Time) {
+func (b *Broker) ReadAt(topic string, r *kgo.Record) (at time.Time) {
 	b.withTraffic(topic, func(t *traffic) {
 		first := slices.IndexFunc(t.replies, func(f fetchReply) bool { return f.partition == r.Partition && f.end > r.Offset })
 		if first >= 0 {

@@ -13,20 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Record is one message of a topic.
-type Record struct {
-	Partition  int32
-	Offset     int64
-	Key, Value []byte
-	Headers    []Header
-}
-
-// Header is one header of a message. The same key may occur several times.
-type Header struct {
-	Key   string
-	Value []byte
-}
-
 // CreateTopic makes a topic. In the test's process one node leads all its partitions, so that one fetch can ask for them all.
 func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) error {
 	if name == "" || partitions < 1 {
@@ -46,18 +32,14 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) e
 
 // Publish writes one message and returns its offset.
 func (b *Broker) Publish(ctx context.Context, topic string, partition int32, key, value []byte) (int64, error) {
-	return b.PublishRecord(ctx, topic, Record{Partition: partition, Key: key, Value: value})
+	return b.PublishRecord(ctx, &kgo.Record{Topic: topic, Partition: partition, Key: key, Value: value})
 }
 
-// PublishRecord is Publish for a message with headers. It ignores r.Offset.
-func (b *Broker) PublishRecord(ctx context.Context, topic string, r Record) (int64, error) {
-	record := &kgo.Record{Topic: topic, Partition: r.Partition, Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		record.Headers = append(record.Headers, kgo.RecordHeader(h))
-	}
-	written, err := b.client.ProduceSync(ctx, record).First()
+// PublishRecord is Publish for a message with headers.
+func (b *Broker) PublishRecord(ctx context.Context, r *kgo.Record) (int64, error) {
+	written, err := b.client.ProduceSync(ctx, r).First()
 	if err != nil {
-		return 0, fmt.Errorf("kafka: publish to %s/%d: %w", topic, r.Partition, err)
+		return 0, fmt.Errorf("kafka: publish to %s/%d: %w", r.Topic, r.Partition, err)
 	}
 	return written.Offset, nil
 }
@@ -99,7 +81,7 @@ const readsWithin = 30 * time.Second
 
 // Records reads all messages of a topic, ordered by partition and offset. Messages of an open or aborted transaction are
 // left out.
-func (b *Broker) Records(ctx context.Context, topic string) ([]Record, error) {
+func (b *Broker) Records(ctx context.Context, topic string) ([]*kgo.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, readsWithin)
 	defer cancel()
 	starts, err := b.admin.ListStartOffsets(ctx, topic)
@@ -151,7 +133,7 @@ func (b *Broker) Records(ctx context.Context, topic string) ([]Record, error) {
 
 // committedOf leaves out the messages of open and aborted transactions. A client that does this itself does not say when it has
 // read the last message, if that one is left out.
-func committedOf(all []*kgo.Record) (records []Record) {
+func committedOf(all []*kgo.Record) (records []*kgo.Record) {
 	type producer struct {
 		partition int32
 		id        int64
@@ -163,7 +145,7 @@ func committedOf(all []*kgo.Record) (records []Record) {
 		case r.Attrs.IsControl():
 			committed[of] = isCommit(r)
 		case !r.Attrs.IsTransactional() || committed[of]:
-			records = append(records, recordOf(r))
+			records = append(records, r)
 		}
 	}
 	slices.Reverse(records)
@@ -174,12 +156,4 @@ func committedOf(all []*kgo.Record) (records []Record) {
 func isCommit(r *kgo.Record) bool {
 	const commit = 1
 	return len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == commit
-}
-
-func recordOf(r *kgo.Record) Record {
-	record := Record{Partition: r.Partition, Offset: r.Offset, Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		record.Headers = append(record.Headers, Header{Key: h.Key, Value: h.Value})
-	}
-	return record
 }

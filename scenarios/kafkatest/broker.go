@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/chaos/kafka"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/solo"
@@ -132,13 +134,13 @@ func (b *broker) Publish(ctx context.Context, partition int, key, body []byte) (
 
 // Send implements [adapters.Sender].
 func (b *broker) Send(ctx context.Context, m adapters.Outgoing) (int64, error) {
-	r := kafka.Record{Partition: int32(m.Partition), Key: m.Key, Value: m.Body}
+	r := &kgo.Record{Topic: b.topic, Partition: int32(m.Partition), Key: m.Key, Value: m.Body}
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
-		r.Headers = append(r.Headers, kafka.Header{Key: name, Value: []byte(m.Headers[name])})
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(m.Headers[name])})
 	}
 	b.publishing.Lock()
 	defer b.publishing.Unlock()
-	offset, err := b.kafka.PublishRecord(ctx, b.topic, r)
+	offset, err := b.kafka.PublishRecord(ctx, r)
 	if err == nil {
 		b.own[position{r.Partition, offset}] = true
 	}

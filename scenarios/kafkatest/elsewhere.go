@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/chaos/kafka"
 )
 
 type position struct {
@@ -73,13 +74,13 @@ func (b *broker) commitsOfReaders(ctx context.Context, topic string) (commits []
 }
 
 // isOwn reports whether the kit has published a record of the loop's topic.
-func (b *broker) isOwn(r kafka.Record) bool {
+func (b *broker) isOwn(r *kgo.Record) bool {
 	b.publishing.Lock()
 	defer b.publishing.Unlock()
 	return b.own[position{r.Partition, r.Offset}]
 }
 
-func (b *broker) copyOf(r kafka.Record, topic string, commits [][]int64) adapters.Elsewhere {
+func (b *broker) copyOf(r *kgo.Record, topic string, commits [][]int64) adapters.Elsewhere {
 	e := adapters.Elsewhere{Topic: b.shown(topic), Body: r.Value, Labels: slices.Clone(r.Key), IsRead: topic == b.topic}
 	for _, h := range r.Headers {
 		e.Labels = fmt.Appendf(e.Labels, "\n%s", h.Value)
