@@ -37,8 +37,6 @@ package proxy
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -78,12 +76,11 @@ const (
 //   - a connection is closed in both directions at once, which makes Postgres roll back a statement that it would have
 //     finished a moment later.
 type Proxy struct {
-	name     string
-	protocol Protocol
-	pool     *SessionPool
-	alive    context.Context // ends with Cut
-	cancel   context.CancelFunc
-	running  sync.WaitGroup // the accept loops, their dials, both directions of each connection
+	name    string
+	pool    *SessionPool
+	alive   context.Context // ends with Cut
+	cancel  context.CancelFunc
+	running sync.WaitGroup // the accept loops, their dials, both directions of each connection
 
 	mu          sync.Mutex
 	cut         bool
@@ -109,17 +106,13 @@ type Proxy struct {
 type Options struct {
 	Name     string       // appears in errors
 	Upstream string       // host:port of the server; it is dialled once per connection and may start later
-	Protocol Protocol     // AutoDetect by default
 	Pool     *SessionPool // nil: each connection gets a new Postgres backend
 	_        struct{}
 }
 
 // Open starts a proxy. Close it.
 func Open(o Options) (*Proxy, error) {
-	if !slices.Contains(wire.Protocols(), o.Protocol) {
-		return nil, fmt.Errorf("proxy %s: protocol %q is not one of %q", o.Name, o.Protocol, wire.Protocols())
-	}
-	p := &Proxy{name: o.Name, protocol: o.Protocol, pool: o.Pool, connections: map[*connection]struct{}{}}
+	p := &Proxy{name: o.Name, pool: o.Pool, connections: map[*connection]struct{}{}}
 	p.alive, p.cancel = context.WithCancel(context.Background())
 	if _, err := p.AddServer(o.Upstream); err != nil {
 		p.cancel()

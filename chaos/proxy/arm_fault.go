@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"time"
 )
 
 // Kind is the name of a fault, the same in plans, histories and reports. Some faults break one request ([Proxy.Arm]),
@@ -132,11 +131,11 @@ func (a *ArmedFault) State() State {
 func (a *ArmedFault) Over() <-chan struct{} { return a.over }
 
 // fire notes that the fault has done something that cannot be undone. The caller holds p.mu.
-func (a *ArmedFault) fire(now time.Time) {
+func (a *ArmedFault) fire() {
 	if a.state.Fired {
 		return
 	}
-	a.state.Fired, a.state.FiredAt = true, now
+	a.state.Fired = true
 	a.unarm()
 }
 

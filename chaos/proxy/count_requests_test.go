@@ -178,9 +178,6 @@ func TestInvalidFaultIsRefused(t *testing.T) {
 			t.Errorf("%+v was armed", f)
 		}
 	}
-	if _, err := proxy.Open(proxy.Options{Protocol: "smtp"}); err == nil {
-		t.Error("protocol smtp was accepted")
-	}
 	for _, kind := range proxy.RequestKinds() {
 		armed := arm(t, p, kind, 1)
 		if _, err := p.Arm(proxy.Fault{Kind: kind, Request: 1}); !errors.Is(err, proxy.ErrArmed) {
@@ -245,12 +242,13 @@ func TestInvalidRequestIsForwardedAndReported(t *testing.T) {
 	}
 }
 
-func TestProtocolFromOptions(t *testing.T) {
+func TestInlineCommandCounts(t *testing.T) {
 	d := serveSilently(t)
-	p := open(t, proxy.Options{Name: "w0", Upstream: d.Addr().String(), Protocol: proxy.Redis})
+	p := open(t, proxy.Options{Name: "w0", Upstream: d.Addr().String()})
 	c := dial(t, p)
-	write(t, c, "PING\r\nset k v\r\n")
-	eventually(t, "the server gets both", func() bool { return d.all() == "PING\r\nset k v\r\n" })
+	const text = "*1\r\n$4\r\nPING\r\nPING\r\nset k v\r\n"
+	write(t, c, text)
+	eventually(t, "the server gets everything", func() bool { return d.all() == text })
 	if p.Requests() != 1 || p.Protocol() != "redis" || p.Unanswered() != 1 {
 		t.Errorf("%d requests, protocol %q, %d unanswered", p.Requests(), p.Protocol(), p.Unanswered())
 	}

@@ -13,7 +13,7 @@ func (c *connection) detectProtocol() error {
 		c.follow(UnknownProtocol, nil)
 		return nil
 	}
-	protocol, err := wire.Detect(c.held.Bytes, c.proxy.protocol)
+	protocol, err := wire.Detect(c.held.Bytes)
 	if err == nil && protocol != AutoDetect {
 		c.follow(protocol, nil)
 	}
@@ -30,7 +30,7 @@ func (c *connection) refuseTLS(err error) (last bool) {
 // greet reads the first bytes of a server that speaks first. It returns what the client gets of them.
 func (c *connection) greet(b []byte) []byte {
 	c.greeting = append(c.greeting, b...)
-	if protocol := wire.DetectGreeting(c.greeting, c.proxy.protocol); protocol != AutoDetect {
+	if protocol := wire.DetectGreeting(c.greeting); protocol != AutoDetect {
 		c.follow(protocol, nil)
 		c.readReplies(c.greeting)
 		b = c.greeting[len(c.greeting)-len(b):]

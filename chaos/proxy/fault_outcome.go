@@ -34,12 +34,10 @@ type State struct {
 	// it ends, and it cannot know what half a request does.
 	Protocol Protocol
 
-	// Forwarded is how much of the request the server got, ForwardedAt the time just before its first byte.
-	Forwarded   Extent
-	ForwardedAt time.Time
-	// Fired: the fault did its damage, at FiredAt. A later Disarm does not change this.
-	Fired   bool
-	FiredAt time.Time
+	// Forwarded is how much of the request the server got.
+	Forwarded Extent
+	// Fired: the fault did its damage. A later Disarm does not change this.
+	Fired bool
 	// ReplySeen is when the reply was complete (with UnknownProtocol: when it began). Everything that the server did for
 	// the request happened before. Zero: not yet.
 	ReplySeen time.Time

@@ -70,10 +70,10 @@ func (c *connection) breakReply(b []byte, ends []int, status wire.Status, at tim
 	case !a.state.Fired && !complete && status.WantsRest:
 		return b, false // without this message the client would wait for ever
 	case a.state.Kind == ReplyLost:
-		a.fire(at)
+		a.fire()
 		return nil, complete
 	}
-	a.fire(at)
+	a.fire()
 	return c.halfOfReply(b, ends, complete)
 }
 

@@ -31,7 +31,7 @@ func TestOnlyTheNamedRequestLosesItsReply(t *testing.T) {
 			t.Errorf("k=%d: the server executed %d requests, want %d", k, n, k+1)
 		}
 		state := armed.Disarm()
-		if !state.Reached || !state.Fired || state.ForwardedAt.Before(before) || state.ReplySeen.Before(state.ForwardedAt) {
+		if !state.Reached || !state.Fired || state.ReplySeen.Before(before) {
 			t.Errorf("k=%d: state %+v", k, state)
 		}
 		waitOver(t, armed)

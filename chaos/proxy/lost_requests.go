@@ -1,7 +1,5 @@
 package proxy
 
-import "time"
-
 // breakRequest returns what the fault leaves of the bytes that would be forwarded now, and whether the client's requests
 // end with it. incomplete says that more bytes of the request are to come.
 func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last bool) {
@@ -15,41 +13,38 @@ func (c *connection) breakRequest(b []byte, incomplete bool) (out []byte, last b
 		}
 		return b, false
 	}
-	s, now := &a.state, time.Now()
+	s := &a.state
 	active := !a.disarmed && !s.Fired
 	if active && s.Forwarded == ForwardedNothing {
 		switch s.Kind {
 		case RequestLost:
-			a.fire(now)
+			a.fire()
 			c.counted = false
 			return nil, true
 		case HalfRequest:
-			a.fire(now)
-			s.Forwarded, s.ForwardedAt = ForwardedPart, now
+			a.fire()
+			s.Forwarded = ForwardedPart
 			return b[:max(1, min(c.held.executesAfter, len(b))/2)], true
 		case ServerError, Conflict, StatementTimeout:
 			if incomplete {
 				break
 			}
-			if failing := c.failRequest(now); failing != nil {
+			if failing := c.failRequest(); failing != nil {
 				return failing, false
 			}
 		case BatchCut:
 			if end := c.endOfCommand(a.commands); end > 0 {
-				a.fire(now)
-				s.Forwarded, s.ForwardedAt = ForwardedPart, now
+				a.fire()
+				s.Forwarded = ForwardedPart
 				return b[:end], true
 			}
 		}
-	}
-	if s.Forwarded == ForwardedNothing {
-		s.ForwardedAt = now
 	}
 	if s.Forwarded = ForwardedAll; incomplete {
 		s.Forwarded = ForwardedPart
 	}
 	if active && s.Kind == ConnectionCut && !incomplete {
-		a.fire(now)
+		a.fire()
 		return b, true
 	}
 	return b, false

@@ -1,14 +1,10 @@
 package proxy
 
-import (
-	"time"
-
-	"github.com/effectonce/effectonce/chaos/internal/wire"
-)
+import "github.com/effectonce/effectonce/chaos/internal/wire"
 
 // failRequest returns the bytes to send in place of the held request, so that the server answers with the error of the fault. It
 // returns nil if the request goes on as it is: it cannot fail, or the fault waits for the next request. The caller holds p.mu.
-func (c *connection) failRequest(now time.Time) []byte {
+func (c *connection) failRequest() []byte {
 	a := c.fault
 	if c.held.onlyBegins { // a BEGIN cannot fail, so the next request gets the error
 		c.postponed = a
@@ -19,7 +15,7 @@ func (c *connection) failRequest(now time.Time) []byte {
 	if failure.Bytes == nil {
 		return nil
 	}
-	a.fire(now)
+	a.fire()
 	if failure.Executes {
 		a.forwardPart()
 	}
@@ -30,16 +26,13 @@ func (c *connection) failRequest(now time.Time) []byte {
 // The caller holds p.mu.
 func (a *ArmedFault) forwardPart() {
 	a.state.Forwarded = ForwardedPart
-	a.state.ForwardedAt = a.state.FiredAt
 }
 
 // missError notes that a real error came first, so that the request ended as it would have without the fault. The
 // caller holds p.mu.
 func (a *ArmedFault) missError() {
 	a.state.Forwarded = ForwardedAll
-	a.state.ForwardedAt = a.state.FiredAt
 	a.state.Fired = false
-	a.state.FiredAt = time.Time{}
 }
 
 // attachPostponed is for a fault that met a lone BEGIN, which cannot fail. It aims that fault at the request that is held now. The

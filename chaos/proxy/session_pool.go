@@ -52,8 +52,7 @@ func (p *Proxy) pooled(upstream string) serverConn {
 		return nil
 	}
 	_, answeredAsPostgres := p.pool.postgres.Load(upstream)
-	isPostgres := p.protocol == Postgres || (p.protocol == AutoDetect && answeredAsPostgres)
-	if !isPostgres {
+	if !answeredAsPostgres {
 		return nil
 	}
 	dial := func(ctx context.Context) (*net.TCPConn, error) { return p.dial(ctx, upstream) }

@@ -30,7 +30,8 @@ func newPooledServer(t testing.TB) pooledServer {
 }
 
 func (s pooledServer) connect(t testing.TB) (*proxy.Proxy, *pgx.Conn) {
-	p := open(t, proxy.Options{Upstream: s.Addr, Protocol: proxy.Postgres, Pool: s.pool})
+	s.pool.KnowPostgres(s.Addr)
+	p := open(t, proxy.Options{Upstream: s.Addr, Pool: s.pool})
 	return p, openPostgres(t, s.Server, p.Addr())
 }
 
@@ -210,11 +211,12 @@ func TestStrayPostgresClientLeavesRedisAlone(t *testing.T) {
 
 func TestCrashAtAnyTimeLeaksNothingToNextClient(t *testing.T) {
 	s := newPooledServer(t)
+	s.pool.KnowPostgres(s.Addr)
 	var all sync.WaitGroup
 	for range 3 {
 		all.Go(func() {
 			for i := range 40 {
-				p := open(t, proxy.Options{Upstream: s.Addr, Protocol: proxy.Postgres, Pool: s.pool})
+				p := open(t, proxy.Options{Upstream: s.Addr, Pool: s.pool})
 				cfg := configFor(t, s.Server, p.Addr)
 				time.AfterFunc(time.Duration(40-i)*500*time.Microsecond, p.Cut)
 				c, err := pgx.ConnectConfig(t.Context(), cfg)

@@ -21,7 +21,7 @@ func TestUnsubscribeWithoutSubscription(t *testing.T) {
 	const cleanupOfRueidis = "UNSUBSCRIBE;PING;PUNSUBSCRIBE;PING;SUNSUBSCRIBE;PING;DISCARD"
 	_, rdb := testharness.Connect(t, redistest.Database(t))
 	for _, hello := range []string{"HELLO 2", "HELLO 3"} {
-		p, err := proxy.Open(proxy.Options{Upstream: rdb.Options().Addr, Protocol: proxy.Redis})
+		p, err := proxy.Open(proxy.Options{Upstream: rdb.Options().Addr})
 		testharness.Must(t, err)
 		defer p.Close()
 		conn, err := net.Dial("tcp", p.Addr())
@@ -30,7 +30,15 @@ func TestUnsubscribeWithoutSubscription(t *testing.T) {
 		testharness.Must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 		lines := bufio.NewScanner(conn)
 		send := func(commands string) (last string) {
-			_, err := fmt.Fprint(conn, strings.ReplaceAll(commands+";ECHO end;", ";", "\r\n"))
+			var request []byte
+			for command := range strings.SplitSeq(commands+";ECHO end", ";") {
+				words := strings.Fields(command)
+				request = fmt.Appendf(request, "*%d\r\n", len(words))
+				for _, word := range words {
+					request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(word), word)
+				}
+			}
+			_, err := conn.Write(request)
 			testharness.Must(t, err)
 			for lines.Scan() && lines.Text() != "end" {
 				if !strings.HasPrefix(lines.Text(), "$") {

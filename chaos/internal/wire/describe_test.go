@@ -141,7 +141,7 @@ func loggedIn(p Protocol) Conversation {
 func FuzzGreetings(f *testing.F) {
 	f.Add(recordedGreeting)
 	f.Fuzz(func(t *testing.T, greeting string) {
-		c := DetectGreeting([]byte(greeting), AutoDetect).NewConversation()
+		c := DetectGreeting([]byte(greeting)).NewConversation()
 		if n, _, err := c.ReadReply([]byte(greeting)); n == 0 && err == nil && greeting != "" {
 			t.Fatal("nothing was read")
 		}

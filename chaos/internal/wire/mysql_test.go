@@ -226,11 +226,8 @@ func TestProtocolIsDetectedByGreeting(t *testing.T) {
 		"220 mail.example ESMTP\r\n":                  UnknownProtocol,
 		"ok\n":                                        AutoDetect,
 	} {
-		if got := DetectGreeting([]byte(text), AutoDetect); got != want {
+		if got := DetectGreeting([]byte(text)); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
-	}
-	if a, b := DetectGreeting([]byte("x"), MySQL), DetectGreeting([]byte(recordedGreeting), Redis); a != MySQL || b != UnknownProtocol {
-		t.Errorf("told mysql: %q; told redis: %q", a, b)
 	}
 }

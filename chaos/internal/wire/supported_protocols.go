@@ -2,7 +2,7 @@
 // (Redis), the Postgres protocol and the MySQL protocol. Any other protocol is an unknown one: there a request is
 // everything that the client sends between two messages of the server.
 //
-// To add a protocol, write a [Conversation] for it, name it in [Protocols] and [Protocol.NewConversation], and teach
+// To add a protocol, write a [Conversation] for it, name it in [Protocol.NewConversation], and teach
 // [Detect] its first bytes, or [DetectGreeting] if the server speaks first.
 package wire
 
@@ -28,11 +28,6 @@ const (
 	// execute something.
 	UnknownProtocol Protocol = "unknown protocol"
 )
-
-// Protocols lists all values of Protocol.
-func Protocols() []Protocol {
-	return []Protocol{AutoDetect, Redis, Postgres, MySQL, UnknownProtocol}
-}
 
 // NewConversation returns the reader for one new connection.
 func (p Protocol) NewConversation() Conversation {
@@ -121,18 +116,14 @@ const tlsHandshake = 0x16
 // ErrTLS explains the fix, because requests cannot be found in encrypted bytes.
 var ErrTLS = errors.New("the client uses TLS, which hides its requests: connect without TLS (redis:// instead of rediss://, sslmode=disable, no sslnegotiation=direct, tls=false)")
 
-// Detect returns the protocol of a connection from the first bytes that its client sent, unless the caller already
-// knows the protocol and tells it. The result is AutoDetect if Detect needs more bytes.
-func Detect(b []byte, told Protocol) (Protocol, error) {
+// Detect returns the protocol of a connection from the first bytes that its client sent. The result is
+// AutoDetect if Detect needs more bytes.
+func Detect(b []byte) (Protocol, error) {
 	switch {
 	case len(b) == 0:
 		return AutoDetect, nil
-	case told == UnknownProtocol:
-		return UnknownProtocol, nil
 	case b[0] == tlsHandshake:
 		return AutoDetect, ErrTLS
-	case told != AutoDetect:
-		return told, nil
 	case b[0] == '*':
 		return Redis, nil
 	case b[0] != 0:
@@ -147,14 +138,10 @@ func Detect(b []byte, told Protocol) (Protocol, error) {
 	return UnknownProtocol, nil
 }
 
-// DetectGreeting returns the protocol of a connection on which the server spoke first, unless the caller already knows the
-// protocol and tells it. The result is AutoDetect if DetectGreeting needs more bytes.
-func DetectGreeting(b []byte, told Protocol) Protocol {
+// DetectGreeting returns the protocol of a connection on which the server spoke first. The result is AutoDetect if
+// DetectGreeting needs more bytes.
+func DetectGreeting(b []byte) Protocol {
 	switch {
-	case told == MySQL:
-		return MySQL
-	case told != AutoDetect:
-		return UnknownProtocol
 	case len(b) <= len(mysqlMessage{}.header):
 		return AutoDetect
 	case b[3] == 0 && packetLength(b) < maxBody && (b[4] == mysqlVersion || b[4] == mysqlError):

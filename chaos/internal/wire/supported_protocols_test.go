@@ -319,17 +319,12 @@ func TestProtocolIsDetectedByFirstBytes(t *testing.T) {
 		"\x00\x00\x00\x08abcd":             UnknownProtocol,
 		"\x00\x00\x00":                     AutoDetect, // more bytes are needed
 	} {
-		if p, err := Detect([]byte(text), AutoDetect); p != want || err != nil {
+		if p, err := Detect([]byte(text)); p != want || err != nil {
 			t.Errorf("%q: %q, %v; want %q", text, p, err, want)
 		}
 	}
-	for _, told := range []Protocol{AutoDetect, Redis, Postgres} {
-		if _, err := Detect([]byte{tlsHandshake, 3, 1}, told); err == nil {
-			t.Errorf("protocol %q: TLS was accepted", told)
-		}
-	}
-	if p, err := Detect([]byte{tlsHandshake}, UnknownProtocol); p != UnknownProtocol || err != nil {
-		t.Errorf("unknown protocol: TLS is detected as %q, %v", p, err)
+	if _, err := Detect([]byte{tlsHandshake, 3, 1}); err == nil {
+		t.Error("TLS was accepted")
 	}
 }
 
