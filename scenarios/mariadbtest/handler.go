@@ -54,14 +54,13 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/address"
-	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
+var server = mariadbserver.PoolWithTLS(tlsOf)
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_MARIADB_DSN names, a private process
 // or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
@@ -119,10 +118,11 @@ func Migrated[DB *sql.DB | string | scenarios.Address](t testing.TB, migrate fun
 
 func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema schema) scenarios.Database[DB] {
 	t.Helper()
-	s, retire := server.Take(t)
+	s := server.Take(t)
 	secrets.KnowEnvironment(s.Env())
-	if s.Kill == nil {
-		retire = nil
+	var retire func()
+	if s.Kill != nil {
+		retire = s.Retire
 	}
 	d, err := newDatabases(s.DSN(), s.Addr, schema, retire)
 	if err != nil {

@@ -96,14 +96,13 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/address"
-	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = serverpool.New(pgserver.Pool)
+var server = pgserver.Pool()
 
 // Handler returns a harness for [scenarios.Test]. Its server is the one that EFFECTONCE_POSTGRES_DSN names, a private process
 // or a container. Without any, the test fails and says what to install. With EFFECTONCE_REQUIRE=none it is skipped.
@@ -169,10 +168,10 @@ func Migrated[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing
 
 func newDatabase[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing.TB, schema schema, folder *sqlscript.Folder) scenarios.Database[DB] {
 	t.Helper()
-	s, retire := server.Take(t)
+	s := server.Take(t)
 	d := &databases{dsn: s.DSN(), schema: schema, folder: folder, byName: map[string]*database{}, guards: map[string]context.CancelFunc{}}
 	if s.Kill != nil {
-		d.retire = retire
+		d.retire = s.Retire
 	}
 	notice := newLibpqNotice(t)
 	return scenarios.Database[DB]{

@@ -23,12 +23,12 @@ func Open(ctx context.Context, o Options) (*server.Server, error) {
 	return server.Opener{Name: server.NameMariaDB, Connect: connect, Start: start}.Open(ctx, o)
 }
 
-// PoolWithTLS returns a function that gives servers to tests that run at the same time. tlsOf returns the TLS settings of a DSN,
+// PoolWithTLS returns the servers of package mariadbtest. tlsOf returns the TLS settings of a DSN,
 // or nil. Only the driver knows those of mysql.RegisterTLSConfig, and this package does not import it.
-func PoolWithTLS(tlsOf func(dsn string) *tls.Config) func() *server.Pool {
+func PoolWithTLS(tlsOf func(dsn string) *tls.Config) *server.Pool {
 	connect := func(ctx context.Context, dsn string) (*server.Server, error) {
 		return connectWith(ctx, mysqlDriver, dsn, tlsOf(dsn))
 	}
 	opener := server.Opener{Name: server.NameMariaDB, Connect: connect, Start: start}
-	return func() *server.Pool { return server.NewPool(opener.Open) }
+	return server.NewPool(opener.Open)
 }

@@ -27,6 +27,7 @@ type member struct {
 	shared     *Shared
 	tests      []Test // guarded by Pool.mu
 	reservedBy Test   // while it is in tests, no later test gets this server; guarded by Pool.mu
+	isRetired  bool   // guarded by Pool.mu
 
 	mu         sync.Mutex
 	namespaces map[string]bool
@@ -59,28 +60,47 @@ func NewPool(open func(context.Context, Options) (*Server, error)) *Pool { retur
 // Take returns a server until the test ends, and the same one for each call of that test. It skips and fails as [Shared.Need] does.
 func (p *Pool) Take(t Test) *Taken {
 	t.Helper()
-	m := p.choose(t)
-	t.Cleanup(func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		m.tests = slices.DeleteFunc(m.tests, func(other Test) bool { return other == t })
-		if len(m.tests) == 0 {
-			m.forgetAll() // a run leaves its namespace to a call that does not return
-		}
-	})
+	m, isFirstCall := p.choose(t)
+	if isFirstCall { // the cleanups of the test's earlier calls still need the server
+		t.Cleanup(func() {
+			if p.leave(m, t) {
+				_ = m.shared.Close() // if Close fails, the server still ends with the process
+			}
+		})
+	}
 	return &Taken{Server: m.shared.Need(t), member: m, pool: p}
+}
+
+// leave removes a retired server from the pool when its last test ends.
+func (p *Pool) leave(m *member, t Test) (isRemoved bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m.tests = slices.DeleteFunc(m.tests, func(other Test) bool { return other == t })
+	if len(m.tests) > 0 {
+		return false
+	}
+	m.forgetAll() // a run leaves its namespace to a call that does not return
+	if m.isRetired {
+		p.members = slices.DeleteFunc(p.members, func(other *member) bool { return other == m })
+	}
+	return m.isRetired
 }
 
 // choose returns the test's own server, if it has one. Otherwise it prefers an idle server, then a new one, and then the
 // one with the fewest tests.
-func (p *Pool) choose(t Test) *member {
+func (p *Pool) choose(t Test) (_ *member, isFirstCall bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var idlest *member
+	active := 0
 	for _, m := range p.members {
 		if slices.Contains(m.tests, t) {
-			return m
+			return m, false
 		}
+		if m.isRetired {
+			continue
+		}
+		active++
 		if slices.Contains(m.tests, m.reservedBy) {
 			continue
 		}
@@ -88,23 +108,23 @@ func (p *Pool) choose(t Test) *member {
 			idlest = m
 		}
 	}
-	if idlest == nil || (len(idlest.tests) > 0 && p.canGrow()) {
+	if idlest == nil || (len(idlest.tests) > 0 && p.canGrow(active)) {
 		idlest = &member{shared: Share(p.open), namespaces: map[string]bool{}}
 		p.members = append(p.members, idlest)
 	}
 	idlest.tests = append(idlest.tests, t)
-	return idlest
+	return idlest, true
 }
 
-// canGrow reports whether the pool may start another server.
-func (p *Pool) canGrow() bool {
+// canGrow reports whether the pool may start another server. active counts the servers that are not retired.
+func (p *Pool) canGrow(active int) bool {
 	first, err := p.members[0].shared.Get()
 	if err != nil {
 		return false
 	}
 	defer p.members[0].shared.release()
 	isPrivate := first.Kill != nil
-	return isPrivate && len(p.members) < poolLimit()
+	return isPrivate && active < poolLimit()
 }
 
 const (
@@ -130,6 +150,13 @@ type Taken struct {
 	*Server
 	member *member
 	pool   *Pool
+}
+
+// Retire keeps a private server that a test has changed away from later tests. It is closed when its last test ends.
+func (t *Taken) Retire() {
+	t.pool.mu.Lock()
+	defer t.pool.mu.Unlock()
+	t.member.isRetired = true
 }
 
 // NamespaceFunc creates or drops a namespace.

@@ -19,3 +19,28 @@ func TestFailedNamespaceDoesNotHoldServer(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRetiredServerEndsWithItsTest(t *testing.T) {
+	pool := NewPool(func(context.Context, Options) (*Server, error) { return &Server{}, nil })
+	var retired *Taken
+	t.Run("changes the server", func(t *testing.T) {
+		retired = pool.Take(t)
+		t.Cleanup(func() {
+			if retired.member.shared.closed {
+				t.Error("the server was closed before the test's cleanup")
+			}
+		})
+		retired.Retire()
+		if pool.Take(t).Server != retired.Server {
+			t.Error("the test lost its own server")
+		}
+		t.Run("begins later", func(t *testing.T) {
+			if pool.Take(t).Server == retired.Server {
+				t.Error("a later test got the retired server")
+			}
+		})
+	})
+	if !retired.member.shared.closed || len(pool.members) != 1 {
+		t.Errorf("closed: %v, with %d servers left", retired.member.shared.closed, len(pool.members))
+	}
+}
