@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // agedTexts returns an assignment for each column whose texts hold a time, if the rules ask for that. It works on bytes, because a
@@ -22,7 +23,7 @@ func (db *database) agedTexts(ctx context.Context, t table) (sets []string, err 
 		}
 		asBytes := fmt.Sprintf("CAST(%s AS BINARY)", quote(c.name))
 		const read = "SELECT DISTINCT %s FROM %s WHERE CONVERT(%[1]s USING latin1) REGEXP '%[3]s'"
-		rows, err := queryText(ctx, db.DB, fmt.Sprintf(read, asBytes, t.name, ageing.MayHoldTime))
+		rows, err := sqlstore.QueryText(ctx, db.DB, fmt.Sprintf(read, asBytes, t.name, ageing.MayHoldTime))
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 type table struct {
@@ -38,7 +40,7 @@ func (d *databases) readTables(ctx context.Context, db *database) (tables []tabl
 		return nil, err
 	}
 	for _, database := range databases {
-		rows, err := queryText(ctx, db.DB, fmt.Sprintf(listColumns, literal(database)))
+		rows, err := sqlstore.QueryText(ctx, db.DB, fmt.Sprintf(listColumns, literal(database)))
 		if err != nil {
 			return nil, err
 		}
@@ -62,7 +64,7 @@ const kitVariable = "@effectonce_session"
 
 // guardTriggers wraps the body of each trigger in a condition, because a session cannot switch triggers off.
 func guardTriggers(ctx context.Context, db *sql.DB, database string) error {
-	names, err := queryText(ctx, db, `SELECT trigger_name FROM information_schema.triggers
+	names, err := sqlstore.QueryText(ctx, db, `SELECT trigger_name FROM information_schema.triggers
 		WHERE trigger_schema = `+literal(database)+` AND action_statement NOT LIKE '%`+kitVariable+`%' ORDER BY action_order`)
 	if err != nil {
 		return err
@@ -78,7 +80,7 @@ func guardTriggers(ctx context.Context, db *sql.DB, database string) error {
 // guardTrigger creates a trigger again, with a body that does nothing in the kit's sessions. If the server refuses that, the
 // original comes back.
 func guardTrigger(ctx context.Context, db *sql.DB, database, name string) error {
-	shown, err := queryText(ctx, db, "SHOW CREATE TRIGGER "+quote(database)+"."+quote(name))
+	shown, err := sqlstore.QueryText(ctx, db, "SHOW CREATE TRIGGER "+quote(database)+"."+quote(name))
 	if err != nil {
 		return err
 	}

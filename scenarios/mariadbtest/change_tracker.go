@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // changeTracker knows which tables have changed since they were restored. It uses the counts of changed rows that MariaDB keeps if
@@ -47,14 +48,14 @@ func (d *databases) trackChanges(ctx context.Context, db *database, tables []tab
 	parent := fmt.Sprintf(quotedName, "unique_constraint_schema", "referenced_table_name")
 	child := fmt.Sprintf(quotedName, "constraint_schema", "table_name")
 	for _, database := range databases {
-		keys, err := queryText(ctx, db.DB, fmt.Sprintf(listCascades, parent, child, literal(database)))
+		keys, err := sqlstore.QueryText(ctx, db.DB, fmt.Sprintf(listCascades, parent, child, literal(database)))
 		if err != nil {
 			return nil, err
 		}
 		for _, key := range keys {
 			tr.children[key[0]] = append(tr.children[key[0]], key[1])
 		}
-		texts, err := queryText(ctx, db.DB, fmt.Sprintf(listTexts, literal(database)))
+		texts, err := sqlstore.QueryText(ctx, db.DB, fmt.Sprintf(listTexts, literal(database)))
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +66,7 @@ func (d *databases) trackChanges(ctx context.Context, db *database, tables []tab
 
 // count returns nil if the server does not count.
 func (tr *changeTracker) count(ctx context.Context) map[string]string {
-	rows, err := queryText(ctx, tr.admin, fmt.Sprintf(listCounts, fmt.Sprintf(quotedName, "table_schema", "table_name")))
+	rows, err := sqlstore.QueryText(ctx, tr.admin, fmt.Sprintf(listCounts, fmt.Sprintf(quotedName, "table_schema", "table_name")))
 	if err != nil || rows == nil {
 		return nil
 	}

@@ -11,12 +11,13 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // blockers returns the session 0 as the holder of any lock that the session waits for. Only information_schema names the real
 // holder, and it answers from a cache that is never refreshed while it is read often.
 func (d *databases) blockers(ctx context.Context, _ string, session uint32) ([]uint32, error) {
-	rows, err := queryText(ctx, d.admin, "SHOW ENGINE INNODB STATUS; SHOW PROCESSLIST")
+	rows, err := sqlstore.QueryText(ctx, d.admin, "SHOW ENGINE INNODB STATUS; SHOW PROCESSLIST")
 	if err != nil {
 		return nil, failed("look for lock waits", err)
 	}
@@ -90,7 +91,7 @@ func (d *databases) table(ctx context.Context, namespace, name string) (adapters
 		return adapters.Rows{}, nil
 	}
 	db.tables.Store(&tables)
-	rows, err := queryRows(ctx, db.DB, "SELECT * FROM "+tables[at].name)
+	rows, err := sqlstore.Query(ctx, db.DB, "SELECT * FROM "+tables[at].name)
 	return rows, failed("read a table", err)
 }
 
@@ -156,7 +157,7 @@ func (db *database) restoreScript(ctx context.Context, t table) (string, error) 
 		names = append(names, quote(c.name))
 		literals = append(literals, c.literal())
 	}
-	rows, err := queryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), t.name))
+	rows, err := sqlstore.QueryText(ctx, db.DB, fmt.Sprintf("SELECT concat_ws(',', %s) FROM %s", strings.Join(literals, ", "), t.name))
 	if err != nil {
 		return "", err
 	}

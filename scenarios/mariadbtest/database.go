@@ -14,6 +14,7 @@ import (
 
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/address"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // databases creates a database for each namespace.
@@ -222,7 +223,7 @@ func (d *databases) effects(ctx context.Context, name string) ([]model.Applied, 
 	if err != nil {
 		return nil, err
 	}
-	rows, err := queryText(ctx, db.DB, "SELECT message_id, effect_id FROM "+quote(name)+".effectonce_effects")
+	rows, err := sqlstore.QueryText(ctx, db.DB, "SELECT message_id, effect_id FROM "+quote(name)+".effectonce_effects")
 	applied := make([]model.Applied, len(rows))
 	for i, row := range rows {
 		applied[i].MessageID, applied[i].Effect.ID = row[0], row[1]

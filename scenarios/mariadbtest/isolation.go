@@ -3,6 +3,7 @@ package mariadbtest
 import (
 	"context"
 
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
@@ -19,7 +20,7 @@ func (db *database) reportSnapshotIsolation(ctx context.Context) error {
 		return err
 	}
 	defer session.Close()
-	on, err := queryText(ctx, session, "SHOW SESSION VARIABLES WHERE variable_name = 'innodb_snapshot_isolation' AND value = 'ON'")
+	on, err := sqlstore.QueryText(ctx, session, "SHOW SESSION VARIABLES WHERE variable_name = 'innodb_snapshot_isolation' AND value = 'ON'")
 	if len(on) > 0 {
 		interference.Of(ctx).Hides(hiddenLostUpdate)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // On a private server the schema and the handler run as the administrator, so they can create databases with names of their own.
@@ -79,7 +80,7 @@ func (d *databases) lockNamedDatabases(ctx context.Context, db *database) error 
 
 // namedDatabases lists the databases that are neither the server's nor the kit's, and the default one if it has tables.
 func (d *databases) namedDatabases(ctx context.Context) ([]string, error) {
-	rows, err := queryText(ctx, d.admin, fmt.Sprintf(`SELECT schema_name FROM information_schema.schemata
+	rows, err := sqlstore.QueryText(ctx, d.admin, fmt.Sprintf(`SELECT schema_name FROM information_schema.schemata
 		WHERE schema_name <> '%s' OR EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = '%[1]s')`, defaultDatabase))
 	isReserved := func(name string) bool { return isSystem(name) || name == namesLock || namespaces.Owner(name) != "" }
 	return slices.DeleteFunc(slices.Concat(rows...), isReserved), err
@@ -155,12 +156,12 @@ func (d *databases) leavePrivateServer(ctx context.Context, db *database) error 
 // settings.
 func (d *databases) retireIfChanged(ctx context.Context) (string, error) {
 	// The variables that are left out count the transactions, or differ after the server's first start.
-	settings, err := queryText(ctx, d.admin,
+	settings, err := sqlstore.QueryText(ctx, d.admin,
 		"SHOW GLOBAL VARIABLES WHERE variable_name NOT REGEXP '^(gtid_.*|innodb_buffer_pool_load_at_startup)$'")
 	if err != nil {
 		return "", err
 	}
-	accountsAndPlugins, err := queryText(ctx, d.admin, `SELECT grantee, privilege_type FROM information_schema.user_privileges
+	accountsAndPlugins, err := sqlstore.QueryText(ctx, d.admin, `SELECT grantee, privilege_type FROM information_schema.user_privileges
 		WHERE locate('effectonce_', grantee) <> 2 ORDER BY 1, 2; SHOW PLUGINS`)
 	if err != nil {
 		return "", err

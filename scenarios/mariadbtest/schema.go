@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // schema creates a team's tables in the database of the login.
@@ -40,7 +41,7 @@ func connectAndApply(ctx context.Context, l login, statements []sqlscript.Statem
 	}
 	defer db.Close()
 	if l.account == "" && l.retire == nil { // the DSN's user on an existing server, whose rights may reach other databases
-		databases, listErr := queryText(ctx, db, "SHOW DATABASES")
+		databases, listErr := sqlstore.QueryText(ctx, db, "SHOW DATABASES")
 		refusal := refuseForeignNames(statements, slices.Concat(databases...))
 		if err := errors.Join(listErr, refusal); err != nil {
 			return err

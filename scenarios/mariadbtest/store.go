@@ -31,7 +31,7 @@ func (d *databases) countRows(ctx context.Context, name string) (map[string]int,
 	if err != nil {
 		return nil, err
 	}
-	found, err := queryText(ctx, db.DB, "SHOW FULL TABLES WHERE table_type NOT IN ('VIEW', 'SEQUENCE')")
+	found, err := sqlstore.QueryText(ctx, db.DB, "SHOW FULL TABLES WHERE table_type NOT IN ('VIEW', 'SEQUENCE')")
 	if err != nil {
 		return nil, failed("list the tables", err)
 	}

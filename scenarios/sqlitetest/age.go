@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
 
 // A column of SQLite holds values of any type, so ageing goes by each value. A time is a number since 1970, a Julian day, or a text
@@ -67,7 +68,7 @@ func (f *file) agedText(ctx context.Context, table, column string, by time.Durat
 		return fmt.Sprintf(aged, column, ageing.RecentDays, ageing.FutureDays, -by/time.Second), nil
 	}
 	const read = "SELECT DISTINCT CAST(%s AS BLOB), typeof(%[1]s) FROM %s WHERE typeof(%[1]s) IN ('text', 'blob') AND CAST(%[1]s AS TEXT) GLOB '*[0-9][0-9][0-9][0-9]*'"
-	rows, err := readRows(ctx, f.own, fmt.Sprintf(read, column, table))
+	rows, err := sqlstore.QueryText(ctx, f.own, fmt.Sprintf(read, column, table))
 	var cases strings.Builder
 	for _, row := range rows {
 		stored, storageClass := row[0], row[1]
@@ -100,8 +101,8 @@ func (f *file) readLayout(ctx context.Context) error {
 	if err := f.own.QueryRowContext(ctx, "PRAGMA schema_version").Scan(&l.version); err != nil || l.version == f.layout.version {
 		return err
 	}
-	columns, columnsErr := readRows(ctx, f.own, listColumns)
-	triggers, triggersErr := readRows(ctx, f.own, `SELECT printf('"%w"', name), sql FROM sqlite_master WHERE type = 'trigger'`)
+	columns, columnsErr := sqlstore.QueryText(ctx, f.own, listColumns)
+	triggers, triggersErr := sqlstore.QueryText(ctx, f.own, `SELECT printf('"%w"', name), sql FROM sqlite_master WHERE type = 'trigger'`)
 	if err := errors.Join(columnsErr, triggersErr); err != nil {
 		return err
 	}

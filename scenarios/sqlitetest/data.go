@@ -6,19 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 )
-
-// respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
-func respell(query string) string {
-	if bound, _, err := bind(query, ""); err == nil {
-		return bound
-	}
-	return query
-}
 
 // bind returns no argument for a statement without a parameter, because a driver may refuse that.
 func bind(statement, id string) (bound string, args []any, err error) {
@@ -34,14 +26,8 @@ func (all *files) query(ctx context.Context, namespace, query, id string) (adapt
 	if err != nil {
 		return adapters.Rows{}, err
 	}
-	rows, err := readTable(ctx, all.Get(namespace).reader, bound, args...)
-	for _, row := range rows.Values {
-		for i, value := range row {
-			if !utf8.ValidString(value) {
-				row[i] = fmt.Sprintf("0x%x", value)
-			}
-		}
-	}
+	rows, err := sqlstore.Query(ctx, all.Get(namespace).reader, bound, args...)
+	sqlstore.ShowBytesAsHex(rows)
 	return rows, err
 }
 
@@ -70,7 +56,7 @@ func (all *files) write(ctx context.Context, namespace, text, id string) error {
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 func (f *file) tableNames(ctx context.Context) ([]string, error) {
-	rows, err := readRows(ctx, f.own, "SELECT name FROM sqlite_master t WHERE "+isOwnTable)
+	rows, err := sqlstore.QueryText(ctx, f.own, "SELECT name FROM sqlite_master t WHERE "+isOwnTable)
 	return slices.Concat(rows...), err
 }
 
@@ -80,7 +66,7 @@ func (all *files) table(ctx context.Context, namespace, name string) (adapters.R
 	if !slices.Contains(names, name) {
 		return adapters.Rows{}, err
 	}
-	return readTable(ctx, f.own, "SELECT * FROM "+quote(name))
+	return sqlstore.Query(ctx, f.own, "SELECT * FROM "+quote(name))
 }
 
 func (all *files) checksums(ctx context.Context, namespace string) (map[string]string, error) {
@@ -100,7 +86,7 @@ func (all *files) checksums(ctx context.Context, namespace string) (map[string]s
 
 // dump returns a line for each row. SQLite spells the values, because a driver would change the form of a time.
 func (f *file) dump(ctx context.Context, table string) (lines []string, err error) {
-	columns, err := readTable(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
+	columns, err := sqlstore.Query(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +95,7 @@ func (f *file) dump(ctx context.Context, table string) (lines []string, err erro
 	for _, column := range slices.Concat(columns.Values...) {
 		literals = append(literals, fmt.Sprintf(literal, quote(column)))
 	}
-	rows, err := readRows(ctx, f.own, "SELECT "+strings.Join(literals, ", ")+" FROM "+quote(table))
+	rows, err := sqlstore.QueryText(ctx, f.own, "SELECT "+strings.Join(literals, ", ")+" FROM "+quote(table))
 	for _, row := range rows {
 		lines = append(lines, strings.Join(row, ", ")+"\n")
 	}
@@ -118,7 +104,7 @@ func (f *file) dump(ctx context.Context, table string) (lines []string, err erro
 
 // copyTable copies the rows into a temporary table, which only the kit's connection sees. It returns the script that restores them.
 func (f *file) copyTable(ctx context.Context, table string) (refill string, err error) {
-	columns, err := readTable(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
+	columns, err := sqlstore.Query(ctx, f.own, "SELECT name FROM pragma_table_info(?)", table)
 	if err != nil {
 		return "", err
 	}

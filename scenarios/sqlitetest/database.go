@@ -33,6 +33,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlite"
+	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlstore"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 )
@@ -95,7 +96,7 @@ func (all *files) database(server adapters.StoreServer, connect func(alive conte
 			Save:      all.save,
 			Query:     all.query,
 			Write:     all.write,
-			Respell:   respell,
+			Respell:   sqlscript.SQLite.Respell,
 			Checksums: all.checksums,
 			Table:     all.table,
 			Quote:     quote,

@@ -1,7 +1,6 @@
 package sqlitetest
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -187,7 +186,7 @@ func (all *files) settled(ctx context.Context, namespace string) error {
 }
 
 func (all *files) effects(ctx context.Context, namespace string) (effects []model.Applied, err error) {
-	rows, err := readRows(ctx, all.Get(namespace).own, "SELECT message_id, effect_id FROM "+effectsTable)
+	rows, err := sqlstore.QueryText(ctx, all.Get(namespace).own, "SELECT message_id, effect_id FROM "+effectsTable)
 	for _, row := range rows {
 		effects = append(effects, model.Applied{MessageID: row[0], Effect: model.Effect{ID: row[1]}})
 	}
@@ -199,40 +198,9 @@ const isOwnTable = `t.type = 'table' AND t.rootpage > 0 AND t.name NOT GLOB 'sql
 
 func (all *files) countRows(ctx context.Context, namespace string) (map[string]int, error) {
 	db := all.Get(namespace).own
-	tables, err := readRows(ctx, db, `SELECT printf('"%w"', name) FROM sqlite_master t WHERE `+isOwnTable)
+	tables, err := sqlstore.QueryText(ctx, db, `SELECT printf('"%w"', name) FROM sqlite_master t WHERE `+isOwnTable)
 	if err != nil {
 		return nil, err
 	}
 	return sqlstore.CountRows(slices.Concat(tables...), func(query string, n *int) error { return db.QueryRowContext(ctx, query).Scan(n) })
-}
-
-func readRows(ctx context.Context, db *sql.DB, query string) ([][]string, error) {
-	table, err := readTable(ctx, db, query)
-	return table.Values, err
-}
-
-func readTable(ctx context.Context, db *sql.DB, query string, args ...any) (table adapters.Rows, err error) {
-	rows, err := db.QueryContext(ctx, query, args...)
-	if err != nil {
-		return table, err
-	}
-	defer rows.Close()
-	table.Columns, err = rows.Columns()
-	cells := make([]sql.NullString, len(table.Columns))
-	var pointers []any
-	for i := range cells {
-		pointers = append(pointers, &cells[i])
-	}
-	for err == nil && rows.Next() {
-		err = rows.Scan(pointers...)
-		var row []string
-		for _, cell := range cells {
-			if !cell.Valid {
-				cell.String = "NULL"
-			}
-			row = append(row, cell.String)
-		}
-		table.Values = append(table.Values, row)
-	}
-	return table, cmp.Or(err, rows.Err())
 }

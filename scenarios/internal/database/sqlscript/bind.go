@@ -25,6 +25,14 @@ func Bind(d Dialect, query string, next func() string) (string, error) {
 	return bound.String() + statement.Text[copied:], nil
 }
 
+// Respell writes each ? as $1. A query that it cannot read stays as it is, because running it reports the error.
+func (d Dialect) Respell(query string) string {
+	if bound, err := Bind(d, query, func() string { return "$1" }); err == nil {
+		return bound
+	}
+	return query
+}
+
 func onlyStatement(d Dialect, query string) (Statement, error) {
 	var found []Statement
 	s := splitter{dialect: d, rest: query, delimiter: ";", escapes: d == MySQL}

@@ -1,4 +1,4 @@
-// Package sqlstore has what pgtest and mariadbtest share for the test of a store.
+// Package sqlstore has what pgtest, mariadbtest and sqlitetest share.
 package sqlstore
 
 import (
