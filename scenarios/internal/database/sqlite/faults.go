@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"sync"
 )
 
 // fail returns SQLITE_BUSY in place of a statement, if that is wanted and possible, and otherwise SQLITE_FULL.
@@ -48,31 +49,52 @@ func (s *session) needsLock(st statement) bool {
 	return s.holds < writeLock
 }
 
-// armedFault waits for a statement of a session without steps.
-type armedFault struct {
-	statement     int
-	busy, isFired bool
+// trigger counts events, and hands out a fault at the one that it is armed for.
+type trigger[Fault any] struct {
+	mu       sync.Mutex
+	events   int
+	firesAt  int // 0: disarmed
+	fault    Fault
+	hasFired *bool // of the last arm
+}
+
+func (t *trigger[Fault]) count() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.events
+}
+
+// arm aims at the n-th event from now on.
+func (t *trigger[Fault]) arm(n int, fault Fault) (disarm func() (hasFired bool)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	hasFired := false
+	t.firesAt, t.fault, t.hasFired = t.events+n, fault, &hasFired
+	return func() bool {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.firesAt = 0
+		return hasFired
+	}
+}
+
+func (t *trigger[Fault]) tick() (fault Fault, fires bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.events++
+	if t.events != t.firesAt {
+		return fault, false
+	}
+	*t.hasFired = true
+	return t.fault, true
 }
 
 // Statements counts those that could have failed, in sessions without steps.
-func (f *File) Statements() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.statements
-}
+func (f *File) Statements() int { return f.statements.count() }
 
 // Fail aims at the n-th of those statements from now on.
 func (f *File) Fail(n int, busy bool) (disarm func() (hasFired bool)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	armed := &armedFault{statement: f.statements + n, busy: busy}
-	f.armed = armed
-	return func() bool {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.armed = nil
-		return armed.isFired
-	}
+	return f.statements.arm(n, busy)
 }
 
 // runUnlessArmed is for a session without steps.
@@ -80,56 +102,22 @@ func (s *session) runUnlessArmed(ctx context.Context, st statement) error {
 	if st.verb == "ROLLBACK" {
 		return s.run(ctx, st)
 	}
-	if armed := s.file.countStatement(); armed != nil {
-		return s.fail(st, armed.busy)
+	if busy, fires := s.file.statements.tick(); fires {
+		return s.fail(st, busy)
 	}
 	return s.run(ctx, st)
 }
 
-func (f *File) countStatement() (fired *armedFault) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.statements++
-	if f.armed == nil || f.armed.statement != f.statements {
-		return nil
-	}
-	f.armed.isFired = true
-	return f.armed
-}
-
-type armedCommit struct {
-	commit   int
-	cancel   context.CancelFunc
-	hasFired bool
-}
-
 // Commits counts those after which the driver would have returned the error of an ended context.
-func (f *File) Commits() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.commits
-}
+func (f *File) Commits() int { return f.commits.count() }
 
 // CancelAtCommit aims at the n-th of those commits from now on.
 func (f *File) CancelAtCommit(n int, cancel context.CancelFunc) (disarm func() (hasFired bool)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	armed := &armedCommit{commit: f.commits + n, cancel: cancel}
-	f.armedCommit = armed
-	return func() bool {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.armedCommit = nil
-		return armed.hasFired
-	}
+	return f.commits.arm(n, cancel)
 }
 
 func (f *File) countCommit() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.commits++
-	if armed := f.armedCommit; armed != nil && armed.commit == f.commits {
-		armed.hasFired = true
-		armed.cancel()
+	if cancel, fires := f.commits.tick(); fires {
+		cancel()
 	}
 }

@@ -28,10 +28,8 @@ type File struct {
 	sessions map[uint32]*session
 	unlocked chan struct{} // closed and replaced when a lock may have become free
 
-	statements  int // of sessions without steps
-	armed       *armedFault
-	commits     int // see [File.Commits]
-	armedCommit *armedCommit
+	statements trigger[bool]               // of sessions without steps; the fault is the parameter busy of [File.Fail]
+	commits    trigger[context.CancelFunc] // see [File.Commits]
 }
 
 // NewFile opens nothing yet.
