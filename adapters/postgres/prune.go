@@ -20,7 +20,7 @@ import (
 // up. With an error the count covers the batches that succeeded. The failed batch may have removed more, unless the
 // error proves that it did not.
 func (s *Store) Prune(ctx context.Context, before time.Time) (int, error) {
-	return s.prune(ctx, s.sql.prune, s.opts.Table, before)
+	return s.prune(ctx, s.sql[pruneSQL], s.opts.Table, before)
 }
 
 // prune repeats a statement until it finds less than a full batch. The statement removes one batch, and returns how
@@ -36,8 +36,7 @@ func (h *handle) prune(ctx context.Context, statement, table string, before time
 	total := 0
 	for {
 		var found, removed int
-		batch := &pgx.Batch{}
-		batch.Queue(isolationSQL)
+		batch := isolated()
 		batch.Queue(statement, cut, horizon, qualified)
 		err := h.send(ctx, op, batch, func(results pgx.BatchResults) error {
 			return results.QueryRow().Scan(&found, &removed, &horizon)

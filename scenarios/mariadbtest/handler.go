@@ -42,13 +42,13 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/address"
-	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
 )
 
-var server = serverpool.New(mariadbserver.PoolWithTLS(tlsOf))
+// server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
+var server = mariadbserver.PoolWithTLS(tlsOf)
 
 // Handler is short for [Database] and its method Handler.
 func Handler[DB *sql.DB | string | scenarios.Address](t testing.TB, schema string, open func(DB) scenarios.Handler) scenarios.Harness {
@@ -97,10 +97,11 @@ func Migrated[DB *sql.DB | string | scenarios.Address](t testing.TB, migrate fun
 
 func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema schema) scenarios.Database[DB] {
 	t.Helper()
-	s, retire := server.Take(t)
+	s := server.Take(t)
 	secrets.KnowEnvironment(s.Env())
-	if s.Kill == nil {
-		retire = nil
+	var retire func()
+	if s.Kill != nil {
+		retire = s.Retire
 	}
 	d, err := newDatabases(s.DSN(), s.Addr, schema, retire)
 	if err != nil {
@@ -109,7 +110,7 @@ func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema s
 	t.Cleanup(func() { _ = d.admin.Close() })
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
-		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Write: d.write, Respell: respell, Checksums: d.checksums, Table: d.table, Quote: quote, SetTimeZone: zoneSetter[DB](d)}},
+		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Write: d.write, Respell: sqlscript.MySQL.Respell, Checksums: d.checksums, Table: d.table, Quote: quote, SetTimeZone: zoneSetter[DB](d)}},
 		Server: d.keepSettings(s.Faults(d.disconnect)),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])

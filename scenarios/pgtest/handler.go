@@ -58,14 +58,13 @@ import (
 	"github.com/effectonce/effectonce/adapters/backend/pgserver"
 	"github.com/effectonce/effectonce/scenarios"
 	"github.com/effectonce/effectonce/scenarios/internal/address"
-	"github.com/effectonce/effectonce/scenarios/internal/database/serverpool"
 	"github.com/effectonce/effectonce/scenarios/internal/database/sqlscript"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/interference"
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = serverpool.New(pgserver.Pool)
+var server = pgserver.Pool()
 
 // Handler is short for [Database] and its method Handler.
 func Handler[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing.TB, schema string, open func(DB) scenarios.Handler) scenarios.Harness {
@@ -126,10 +125,10 @@ func Migrated[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing
 
 func newDatabase[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t testing.TB, schema schema, folder *sqlscript.Folder) scenarios.Database[DB] {
 	t.Helper()
-	s, retire := server.Take(t)
+	s := server.Take(t)
 	d := &databases{dsn: s.DSN(), schema: schema, folder: folder, byName: map[string]*database{}, guards: map[string]context.CancelFunc{}}
 	if s.Kill != nil {
-		d.retire = retire
+		d.retire = s.Retire
 	}
 	notice := newLibpqNotice(t)
 	return scenarios.Database[DB]{

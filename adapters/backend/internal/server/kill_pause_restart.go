@@ -1,5 +1,3 @@
-//go:build unix
-
 package server
 
 import (
@@ -17,7 +15,7 @@ import (
 )
 
 // FindProcesses lists the server's live processes, the parent first if it is alive. It finds them by their working
-// directory, as the server's own user; cleanup_after_crash_unix.go explains why.
+// directory, as the server's own user; cleanup_after_crash.go explains why.
 func (p *Process) FindProcesses(ctx context.Context) ([]int, error) {
 	found, err := shellCommand(ctx, p.Cred, findProcessesScript+`find_processes; echo $pids`, p.Dir).Output()
 	if err != nil {
@@ -59,8 +57,7 @@ func isStopped(pid int) bool {
 // signalUntil sends the signal to all processes of the server until done is true twice in a row. Once is too few, because a
 // process may fork while the list is read.
 func (p *Process) signalUntil(ctx context.Context, sig syscall.Signal, done func(pids []int) bool) error {
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
+	poll := time.Tick(time.Millisecond)
 	quiet := 0
 	for {
 		pids, err := p.FindProcesses(ctx)
@@ -74,13 +71,13 @@ func (p *Process) signalUntil(ctx context.Context, sig syscall.Signal, done func
 		} else {
 			quiet = 0
 			for _, pid := range pids {
-				_ = syscall.Kill(pid, sig) // an error means that it is gone; the next pass will see that
+				_ = sendSignal(pid, sig) // an error means that it is gone; the next pass will see that
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("processes %v did not react to %v: %w", pids, sig, ctx.Err())
-		case <-poll.C:
+		case <-poll:
 		}
 	}
 }
@@ -154,8 +151,7 @@ const resendStopAfter = 100 * time.Millisecond
 
 // stopFirstProcess sends the stop signal to the server's first process and waits until that has ended.
 func (p *Process) stopFirstProcess(ctx context.Context) error {
-	again := time.NewTicker(resendStopAfter)
-	defer again.Stop()
+	again := time.Tick(resendStopAfter)
 	for {
 		if err := p.cmd.Process.Signal(p.StopSignal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			return err
@@ -165,7 +161,7 @@ func (p *Process) stopFirstProcess(ctx context.Context) error {
 			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("it did not react to %v: %w%s", p.StopSignal, ctx.Err(), p.logTail())
-		case <-again.C:
+		case <-again:
 		}
 	}
 }
@@ -187,7 +183,7 @@ func (p *Process) Pause(ctx context.Context) error {
 		if !p.running() {
 			return errors.New("it is not running")
 		}
-		return p.signalUntil(ctx, syscall.SIGSTOP, func(pids []int) bool {
+		return p.signalUntil(ctx, pauseSignal, func(pids []int) bool {
 			return !slices.ContainsFunc(pids, func(pid int) bool { return !isStopped(pid) })
 		})
 	})
@@ -196,6 +192,6 @@ func (p *Process) Pause(ctx context.Context) error {
 // Resume implements Server.Resume.
 func (p *Process) Resume(ctx context.Context) error {
 	return p.locked("resume", func() error {
-		return p.signalUntil(ctx, syscall.SIGCONT, func(pids []int) bool { return !slices.ContainsFunc(pids, isStopped) })
+		return p.signalUntil(ctx, resumeSignal, func(pids []int) bool { return !slices.ContainsFunc(pids, isStopped) })
 	})
 }
