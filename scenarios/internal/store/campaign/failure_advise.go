@@ -153,8 +153,9 @@ func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 		return g.fixOfSecondGrant(r.Invariant, shownOperations(f.Result.History, r))
 	case model.TakeoverAfterExpiry:
 		isRelease := func(o history.Operation) bool { return o.Kind == model.Release }
-		if slices.ContainsFunc(shownOperations(f.Result.History, r), isRelease) {
-			return "Let Release leave the record in a state that Begin takes over."
+		isRefusal := f.Result.History.Operations[r.WrongOperation-1].Kind.Claims()
+		if !isRefusal || slices.ContainsFunc(shownOperations(f.Result.History, r), isRelease) {
+			return ""
 		}
 		return "Check the end of the lease that a claim stores, and the condition under which Begin takes it over." + g.orPrecision() + g.orHiddenTime()
 	case model.AttemptsCountClaims:

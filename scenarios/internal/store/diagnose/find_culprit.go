@@ -115,6 +115,10 @@ func (q *inquiry) overtakenCall() (Culprit, bool) {
 		interleaved(last.overtaken, last.rival), last.rival, overtaken.Kind, overtaken.ID)
 	fix := "Let " + run.MethodOf(overtaken.Kind) + " check and write in one atomic step: repeat the condition in the write, or lock the record " +
 		"before you read it. If the write changes nothing, another worker was first."
+	if reads := own.where(readsRowWithoutLock); len(reads) == 1 && guilty.InTransaction {
+		guilty = reads[0]
+		fix = "Lock the row in that read, with FOR UPDATE. Or repeat its condition in the later write, and stop if that changes nothing."
+	}
 	return Culprit{Operation: overtaken.ID, Source: guilty.Source, Sentence: sentence, Others: []int{last.rival}, Fix: fix}, true
 }
 

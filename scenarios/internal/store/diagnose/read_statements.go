@@ -69,6 +69,13 @@ func isGuardedInsert(s run.Statement) bool {
 	return hasWord(s, "INSERT") && hasCondition
 }
 
+// readsRowWithoutLock is true for a SELECT in a transaction that has found a row, which others can still change.
+func readsRowWithoutLock(s run.Statement) bool {
+	isPlainRead := hasWord(s, "SELECT") && hasWord(s, "FROM") && !s.IsWrite && !hasWord(s, "FOR")
+	isAggregate := hasWord(s, "EXISTS") || strings.Contains(strings.ToLower(s.Request), "count(") // it has a row in any case
+	return s.InTransaction && isPlainRead && !isAggregate && strings.HasPrefix(s.Reply, "1 row")
+}
+
 func hasWord(s run.Statement, word string) bool {
 	isWord := func(w string) bool { return strings.EqualFold(strings.Trim(w, "(;"), word) }
 	return slices.ContainsFunc(strings.Fields(s.Request), isWord)

@@ -24,6 +24,7 @@ type Statement struct {
 	Request, Reply string // empty unless What is deliverylog.Statement
 	Table          string // that an SQL statement writes; it may be unknown
 	IsRedis        bool
+	InTransaction  bool
 	IsControl      bool // it only begins or ends a transaction
 	IsWrite        bool // it may change data
 	IsBroken       bool // a fault has hit it
@@ -100,6 +101,7 @@ func (s *Statement) describe(o *history.Operation, detail string, stop *instance
 	r := stop.Request
 	s.Request, s.Reply, _ = strings.Cut(detail, " → ")
 	s.IsRedis = r.Protocol == proxy.Redis
+	s.InTransaction = r.InTransaction
 	s.IsControl = r.Role == proxy.Begin || r.Role == proxy.Commit || r.Role == proxy.Rollback
 	s.IsBroken = stop.Reply.Broken != "" || stop.Reply.Lost
 	s.FoundNothing = request.FoundNothing(s.Reply) || request.ChangedNoRow(s.Request, s.Reply)
