@@ -22,6 +22,17 @@ func replacing(before, after string) edit {
 	}
 }
 
+// renaming replaces each statement that has this beginning.
+func renaming(beginning, statement string) edit {
+	return func(l *deliverylog.Log) {
+		for i, e := range l.Events {
+			if strings.HasPrefix(e.Detail, beginning) {
+				l.Events[i].Detail = statement
+			}
+		}
+	}
+}
+
 // beginningWith gives each transaction another first statement.
 func beginningWith(statement string) edit { return replacing("BEGIN → BEGIN", statement) }
 
@@ -62,6 +73,13 @@ func TestRemedyNeedsItsEvidence(t *testing.T) {
 		"the check comes before the row": {"unlocked_row", beginningWith("SELECT FROM pay_payment WHERE reference = ? → 0 rows")},
 		"a function has checked before":  {"unlocked_row", beginningWith("SELECT is_paid(?) → 1 row: false")},
 		"an inbox is ignored":            {"unlocked_row", beginningWith("INSERT INTO inbox VALUES (?) ON CONFLICT DO NOTHING → INSERT 0 1")},
+
+		"the write compares versions":      {"old_event_overwrites", replacing("= excluded.updated_at", "= now() WHERE orders.version < $3")},
+		"the write is no claim":            {"takeover_ignores_lease", renaming("INSERT INTO claims", "INSERT INTO attempts VALUES ($1) → INSERT 0 1")},
+		"the record is gone":               {"takeover_ignores_done", renaming("INSERT INTO claims", "INSERT INTO claims VALUES ($1) ON CONFLICT DO NOTHING → INSERT 0 1")},
+		"the lock is granted":              {"lock_not_held", replacing("1 row: NULL", "1 row: 1")},
+		"there is no lock":                 {"check_before_lock", replacing("GET_LOCK", "LENGTH")},
+		"the consumer has nothing pending": {"consumer_deleted", replacing("delconsumer ? ? ? → 1", "delconsumer ? ? ? → 0")},
 
 		"two equal writes without an error": {"retry_without_rollback", dropping(deliverylog.ServerError)},
 		"each copy has its own transaction": {"retry_without_rollback", committingAtError},

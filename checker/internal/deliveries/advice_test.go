@@ -43,6 +43,13 @@ func recordedAdvice() map[string][2]string {
 		"retry_after_deadlock":       {`rolled "INSERT IGNORE INTO inbox`, "Roll back after an error"},
 		"retry_meets_mark":           {"met its own write", "Roll back after an error"},
 		"parks_after_attempts":       {"refused the event", "without a limit"},
+		"old_event_overwrites":       {`"INSERT INTO orders`, "compare a version"},
+		"takeover_ignores_done":      {"once the lease was over", "refuse a message that is done"},
+		"takeover_ignores_lease":     {"succeeded for both", "whose claim is live"},
+		"check_before_lock":          {"before its worker had the lock", "Take the lock first"},
+		"lock_not_held":              {"had not granted it", "only if the lock is granted"},
+		"replay_lacks_user":          {`"SELECT response FROM`, "records of its own user"},
+		"consumer_deleted":           {`"XGROUP delconsumer`, "no pending entry"},
 
 		// These logs leave several causes open.
 		"upsert_always_changes":      {"got the same reply", ""},

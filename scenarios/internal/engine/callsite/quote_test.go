@@ -22,6 +22,15 @@ func Do() {
 func TestDo() {
 	scenarios.Test(Do)
 }
+
+func save() {
+	db.Exec(
+		"UPDATE claims SET done = true",
+		key)
+	inTransaction(func() {
+		save()
+	})
+}
 `
 
 func TestQuote(t *testing.T) {
@@ -42,6 +51,7 @@ func TestQuote(t *testing.T) {
 		"the test's glue": {[]Callers{{"shop.go:9", "shop.go:13"}}, "release()", "", ""},
 		"a deferred call": {[]Callers{{"shop.go:4", "shop.go:10"}}, deletion, "shop.go:10", ""},
 		"a password":      {[]Callers{{"shop.go:5"}}, `connect("postgres://***@db/shop")`, "", ""},
+		"a long call":     {[]Callers{{"shop.go:17", "shop.go:20"}}, `db.Exec( "UPDATE claims SET done = true", key)`, "shop.go:20", "inTransaction(func() {"},
 		"a missing file":  {[]Callers{{"gone.go:4"}}, "", "", ""},
 	} {
 		var sent Requests
