@@ -2,7 +2,6 @@ package adapters
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -85,9 +84,6 @@ type Skipper interface {
 
 // Disturbance names a [BrokerFault].
 type Disturbance string
-
-// ErrNotSupported says that a broker cannot be broken in this way.
-var ErrNotSupported = errors.ErrUnsupported
 
 // Elsewhere is a message in another topic.
 type Elsewhere struct {

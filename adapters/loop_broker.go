@@ -8,7 +8,7 @@ type BrokerFault struct {
 	Name Disturbance
 	// Title completes the sentence "When …, the message was lost", in the broker's words: "the channel was closed".
 	Title string
-	// Inject breaks the broker while an instance handles a message of a partition. It returns [ErrNotSupported] if this
+	// Inject breaks the broker while an instance handles a message of a partition. It returns [errors.ErrUnsupported] if this
 	// server does not allow the fault. If the fault waits for traffic, hit reports whether some came; otherwise hit is nil.
 	//
 	// It is nil for the faults below, which the kit injects itself.

@@ -127,11 +127,11 @@ func (b *broker) Rewind(ctx context.Context, _ int, offset int64) error {
 	}
 	for _, c := range consumersOf(ctx, stream) {
 		if c.Name == b.consumer && c.Config.DeliverPolicy != jetstream.DeliverAllPolicy {
-			return adapters.ErrNotSupported
+			return errors.ErrUnsupported
 		}
 	}
 	if stream.CachedInfo().Config.Retention != jetstream.LimitsPolicy {
-		return adapters.ErrNotSupported // an acknowledged message is gone
+		return errors.ErrUnsupported // an acknowledged message is gone
 	}
 	return b.nats.Reset(ctx, b.stream, b.consumer, uint64(offset))
 }

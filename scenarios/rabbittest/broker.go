@@ -158,7 +158,7 @@ func (b *broker) copyOf(m rabbit.Message) adapters.Elsewhere {
 func (b *broker) DeliveryLimit(context.Context) int { return b.space.DeliveryLimit() }
 
 // Rewind is not supported, because an acknowledged message is gone.
-func (b *broker) Rewind(context.Context, int, int64) error { return adapters.ErrNotSupported }
+func (b *broker) Rewind(context.Context, int, int64) error { return errors.ErrUnsupported }
 
 func (b *broker) Close() error { return b.space.Close() }
 

@@ -111,7 +111,7 @@ func (p place) partition() int {
 func disturb(f adapters.BrokerFault) func(context.Context, place) plan.Fault {
 	return func(ctx context.Context, p place) plan.Fault {
 		hit, err := f.Inject(ctx, p.consumer.Client, p.partition())
-		if errors.Is(err, adapters.ErrNotSupported) {
+		if errors.Is(err, errors.ErrUnsupported) {
 			p.execution.ruleOutFault(p.fault, "this broker cannot be broken in such a way")
 		}
 		if err != nil { // for example, because only one node is left

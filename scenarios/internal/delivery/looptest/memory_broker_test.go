@@ -37,7 +37,7 @@ func (b *memoryBroker) Elsewhere(context.Context) ([]adapters.Elsewhere, error) 
 }
 
 func (b *memoryBroker) Published(context.Context) ([]adapters.Publication, error) {
-	return nil, adapters.ErrNotSupported
+	return nil, errors.ErrUnsupported
 }
 
 func (b *memoryBroker) Lease(context.Context) string { return "the session with the broker" }

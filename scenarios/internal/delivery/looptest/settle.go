@@ -167,7 +167,7 @@ func (x *execution) resetOffsets(ctx context.Context) error {
 			}
 			err := x.Broker.Rewind(ctx, at.partition, at.offset)
 			switch {
-			case errors.Is(err, adapters.ErrNotSupported):
+			case errors.Is(err, errors.ErrUnsupported):
 				x.ruleOutFault(f, "with these settings the broker cannot repeat an acknowledged message")
 			case err != nil:
 				return x.suite.Errorf("reset the offsets: %w", err)

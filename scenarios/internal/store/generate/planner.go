@@ -35,7 +35,8 @@ func NewPlanner(p target.Profile) *Planner {
 	}}
 	if p.Releases || p.Extends || p.DeadLetters {
 		rare := *common
-		rare.sequences = rapid.SampledFrom(rareSequences())
+		_, rareSequences := sequences()
+		rare.sequences = rapid.SampledFrom(rareSequences)
 		planner.rare = generator(&rare, (*planDrawer).steppedPlan)
 	}
 	for _, class := range p.FaultClasses() {
@@ -126,8 +127,9 @@ type generators struct {
 }
 
 func newGenerators(p target.Profile) *generators {
+	weighted, _ := sequences()
 	g := &generators{
-		bool: rapid.Bool(), sequences: rapid.SampledFrom(weightedSequences()),
+		bool: rapid.Bool(), sequences: rapid.SampledFrom(weighted),
 		ordinary: OrdinaryKeys(p.Contract, MaxOrdinaryKeys), spare: OrdinaryKeys(p.Contract, maxSpareKeys), confusable: ConfusableKeys(),
 	}
 	g.confusableIndex = rapid.IntRange(0, len(g.confusable)-1)
