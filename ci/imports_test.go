@@ -48,7 +48,7 @@ func TestSomePackagesImportOnlyStandardLibrary(t *testing.T) {
 
 func TestCorePackagesNeedNoDatabaseDriver(t *testing.T) {
 	packages := list(t)
-	for _, name := range []string{"model", "checker", "chaos/broker", "chaos/proxy", "adapters", "adapters/backend/mariadbserver", "scenarios"} {
+	for _, name := range []string{"model", "checker", "chaos/broker", "chaos/proxy", "adapters", "scenarios"} {
 		p := packages[module+"/"+name]
 		if len(p.Deps) == 0 {
 			t.Errorf("go list shows no dependencies of %s", name)

@@ -59,8 +59,8 @@
 //     password of the kit's own. channel_binding needs pgx 5.9. If your code logs in with its own password, the server checks
 //     that password. The tunnel adds the certificate to such a login only from pgx 5.10, because an older pgx cannot make sure
 //     that the server asks for the password.
-//   - MariaDB. A name from mysql.RegisterTLSConfig works only in mariadbtest; backend.MariaDB opens no tunnel for it. Other
-//     users of your machine can use the client certificate through the tunnel, so give its account a password, too.
+//   - MariaDB. Other users of your machine can use the client certificate through the tunnel, so give its account a
+//     password, too.
 //   - amqps:// is refused.
 package backend
 
@@ -161,9 +161,8 @@ func RealRedis(ctx context.Context, o Options) (*Server, error) { return redisse
 // installed. It is one even if the environment names an existing Redis, because that may not be killed.
 func RedisPair(ctx context.Context, o Options) (*Pair, error) { return redisserver.StartPair(ctx, o) }
 
-// MariaDB returns a MariaDB server. An existing server may also be a MySQL; for it the program has to import
-// github.com/go-sql-driver/mysql. The error is an [Absent] if no server is available, and another one if the server does not
-// work.
+// MariaDB returns a MariaDB server. An existing server may also be a MySQL. The error is an [Absent] if no server is available,
+// and another one if the server does not work.
 //
 // The DSN is one for go-sql-driver. On a private server it logs in as an administrator, to the empty database "test".
 func MariaDB(ctx context.Context, o Options) (*Server, error) { return mariadbserver.Open(ctx, o) }

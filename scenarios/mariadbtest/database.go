@@ -2,7 +2,6 @@ package mariadbtest
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -51,14 +50,6 @@ const (
 
 func effectStatement(namespace, messageID, effectID string) string {
 	return fmt.Sprintf("INSERT INTO %s.effectonce_effects (message_id, effect_id) VALUES ('%s', '%s')", namespace, messageID, effectID)
-}
-
-func tlsOf(dsn string) *tls.Config {
-	config, err := mysql.ParseDSN(dsn)
-	if err != nil {
-		return nil // the backend says what is wrong
-	}
-	return config.TLS
 }
 
 func newDatabases(dsn, addr string, schema schema, retire func()) (*databases, error) {

@@ -48,7 +48,7 @@ import (
 )
 
 // server is the pool for all tests of the process. Its servers end with the process, even if that is killed.
-var server = mariadbserver.PoolWithTLS(tlsOf)
+var server = mariadbserver.Pool()
 
 // Handler is short for [Database] and its method Handler.
 func Handler[DB *sql.DB | string | scenarios.Address](t testing.TB, schema string, open func(DB) scenarios.Handler) scenarios.Harness {

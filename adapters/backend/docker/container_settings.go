@@ -4,17 +4,16 @@ import (
 	"bufio"
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 
 	servers "github.com/effectonce/effectonce/adapters/backend/internal/server"
+	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 )
 
 // serverConfig holds what differs between the servers. The images take the same variables and arguments as the official
@@ -100,7 +99,7 @@ func mariadb(fsync bool, password string) serverConfig {
 	return serverConfig{
 		name: "mariadb", port: "3306/tcp", durability: durabilityOf(fsync), argv: argv, dsn: dsn,
 		env:   map[string]string{"MARIADB_ROOT_PASSWORD": password, "MARIADB_DATABASE": "test"},
-		probe: func(ctx context.Context, addr string) (string, error) { return probeMariaDB(ctx, dsn(addr)) },
+		probe: func(ctx context.Context, addr string) (string, error) { return mariadbserver.Probe(ctx, dsn(addr)) },
 	}
 }
 
@@ -133,22 +132,6 @@ func probePostgres(ctx context.Context, dsn string) (string, error) {
 	var version string
 	err = conn.QueryRow(ctx, "SELECT current_setting('server_version')").Scan(&version)
 	return servers.Version(servers.NamePostgres, version), err
-}
-
-func probeMariaDB(ctx context.Context, dsn string) (version string, err error) {
-	config, err := mysql.ParseDSN(dsn)
-	if err != nil {
-		return "", err
-	}
-	config.Logger = &mysql.NopLogger{} // it would log each attempt that comes too early
-	connector, err := mysql.NewConnector(config)
-	if err != nil {
-		return "", err
-	}
-	db := sql.OpenDB(connector)
-	defer db.Close()
-	err = db.QueryRowContext(ctx, "SELECT VERSION()").Scan(&version)
-	return servers.MariaDBVersion(version), err
 }
 
 // probeRedis speaks the protocol itself, because go-redis would log each attempt that comes too early. login is sent first.

@@ -14,6 +14,7 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/wait"
 
+	"github.com/effectonce/effectonce/adapters/backend/mariadbserver"
 	"github.com/effectonce/effectonce/ci/testlevel"
 )
 
@@ -106,11 +107,11 @@ func TestLocalImageBehavesLikeOfficialImages(t *testing.T) {
 	root := map[string]string{"MARIADB_ROOT_PASSWORD": `it's \secret`, "MARIADB_DATABASE": "the `shop`"}
 	addr = run("3306/tcp", root, []string{"mariadbd", "--max-connections=17"}, 1, "ready for connections")
 	config := mysql.Config{User: "root", Passwd: root["MARIADB_ROOT_PASSWORD"], Net: "tcp", Addr: addr, DBName: root["MARIADB_DATABASE"], AllowNativePasswords: true}
-	if version, err := probeMariaDB(ctx, config.FormatDSN()); err != nil {
+	if version, err := mariadbserver.Probe(ctx, config.FormatDSN()); err != nil {
 		t.Errorf("mariadb %s: %v", version, err)
 	}
 	config.Passwd = "wrong"
-	if _, err := probeMariaDB(ctx, config.FormatDSN()); err == nil {
+	if _, err := mariadbserver.Probe(ctx, config.FormatDSN()); err == nil {
 		t.Error("MariaDB accepted a wrong password")
 	}
 }

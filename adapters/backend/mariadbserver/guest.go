@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 	"github.com/effectonce/effectonce/adapters/namespaces"
 )
@@ -37,7 +39,7 @@ func (o mariaDBObject) isMarker() bool {
 
 // visitMariaDB makes this process a guest, and removes what killed runs left. The run goes on if that is impossible. It
 // returns what to do at the end, and a note for the Description. It closes db.
-func visitMariaDB(ctx context.Context, db *sql.DB, c mariaDBConfig) (leave func() error, note string) {
+func visitMariaDB(ctx context.Context, db *sql.DB, c *mysql.Config) (leave func() error, note string) {
 	if server.IsWorkerProcess() {
 		return db.Close, ""
 	}
@@ -46,7 +48,7 @@ func visitMariaDB(ctx context.Context, db *sql.DB, c mariaDBConfig) (leave func(
 	db.SetMaxOpenConns(1)
 	g := &mariaDBGuest{db: db, marker: mariaDBObject{"TABLE", namespaces.OfThisProcess() + server.MarkerName + server.NewGuestID()}, left: make(chan struct{})}
 	create := "CREATE TABLE " + g.marker.name + " (n int)"
-	if c.database == "" {
+	if c.DBName == "" {
 		g.marker.kind, create = "DATABASE", "CREATE DATABASE "+g.marker.name
 	}
 	err := g.takeLock(ctx)
@@ -54,13 +56,13 @@ func visitMariaDB(ctx context.Context, db *sql.DB, c mariaDBConfig) (leave func(
 		_, err = db.ExecContext(ctx, create)
 	}
 	if err != nil {
-		return db.Close, server.NoteRemoved(0, "tables and databases", server.WithoutSecrets(err, c.password))
+		return db.Close, server.NoteRemoved(0, "tables and databases", server.WithoutSecrets(err, c.Passwd))
 	}
 	n, err := removeKilledMariaDBRuns(ctx, db)
 	watch, stop := context.WithCancel(context.Background())
 	g.stop = stop
 	go g.keepLock(watch)
-	return g.leave, server.NoteRemoved(n, "tables and databases", server.WithoutSecrets(err, c.password))
+	return g.leave, server.NoteRemoved(n, "tables and databases", server.WithoutSecrets(err, c.Passwd))
 }
 
 // takeLock succeeds if this connection has the lock already.

@@ -2,6 +2,8 @@ package mariadbserver
 
 import (
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/go-sql-driver/mysql"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
@@ -42,9 +46,14 @@ func start(ctx context.Context, o server.Options) (*server.Server, error) {
 		fsync = "fsync on"
 	}
 	addr := server.Loopback(p.Port)
-	dsn := fmt.Sprintf("%s:%s@tcp(%s)/test", mariaDBUser, p.Password, addr)
+	login := adminDSN(p.Password, p.Port)
 	description := fmt.Sprintf("%s, a private process on %s (%s, %s%s)", p.Version, addr, bin, fsync, server.FormatSettings(settings))
-	return p.Server(dsn, description, starveMariaDB(addr, p.Password)), nil
+	return p.Server(login+"test", description, starveMariaDB(login)), nil
+}
+
+// adminDSN names no database, because a test may drop it.
+func adminDSN(password string, port int) string {
+	return fmt.Sprintf("%s:%s@tcp(%s)/", mariaDBUser, password, server.Loopback(port))
 }
 
 // startMariaDB creates only the system tables, which saves most of the time of mariadb-install-db. The server that creates them cannot
@@ -66,12 +75,11 @@ func startMariaDB(ctx context.Context, p *server.Process, bin string, fsync bool
 		return argv
 	}
 	p.Ready = func(ctx context.Context, port, _ int) error {
-		conn, version, err := loginToMariaDB(ctx, server.Loopback(port), mariaDBUser, p.Password) // no other server knows the password
-		if err != nil {
-			return err
+		version, err := Probe(ctx, adminDSN(p.Password, port)) // no other server knows the password
+		if err == nil {
+			p.Version = version
 		}
-		p.Version = server.MariaDBVersion(version)
-		return conn.Close()
+		return err
 	}
 	if err := p.Run(ctx, slices.Concat([]string{"/bin/sh", "-c", `exec "$@" --bootstrap <"$0"`, script}, p.Argv(0))...); err != nil {
 		return fmt.Errorf("the server that creates the system tables ended at once: %w", err)
@@ -123,13 +131,39 @@ func initScript(tables, password string) string {
 }
 
 // starveMariaDB connects as an administrator, because MariaDB reserves one connection for those.
-func starveMariaDB(addr, password string) server.ExhaustFunc {
+func starveMariaDB(dsn string) server.ExhaustFunc {
+	const tooManyConnections = 1040
 	connect := func(ctx context.Context) (server.CloseFunc, error) {
-		conn, _, err := loginToMariaDB(ctx, addr, mariaDBUser, password)
+		connector, err := quietConnector(dsn)
+		if err != nil {
+			return nil, err
+		}
+		conn, err := connector.Connect(ctx)
 		if err != nil {
 			return nil, err
 		}
 		return func(context.Context) error { return conn.Close() }, nil
 	}
-	return server.TakeConnections(connect, func(err error) bool { return hasMariaDBCode(err, mariaDBTooManyConnections) })
+	return server.TakeConnections(connect, func(err error) bool { return errors.Is(err, &mysql.MySQLError{Number: tooManyConnections}) })
+}
+
+// Probe makes one attempt to talk to a server that the kit has started, and returns its product and version.
+func Probe(ctx context.Context, dsn string) (version string, err error) {
+	connector, err := quietConnector(dsn)
+	if err != nil {
+		return "", err
+	}
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	err = db.QueryRowContext(ctx, "SELECT VERSION()").Scan(&version)
+	return server.MariaDBVersion(version), err
+}
+
+func quietConnector(dsn string) (driver.Connector, error) {
+	config, err := mysql.ParseDSN(dsn)
+	if err != nil {
+		return nil, err
+	}
+	config.Logger = &mysql.NopLogger{} // it would log each attempt that fails
+	return mysql.NewConnector(config)
 }

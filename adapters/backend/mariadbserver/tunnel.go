@@ -9,9 +9,9 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/url"
 	"slices"
-	"strings"
+
+	"github.com/go-sql-driver/mysql"
 
 	"github.com/effectonce/effectonce/adapters/backend/internal/server"
 )
@@ -27,28 +27,9 @@ const (
 	tlsCapability = 1 << 3 // in the second byte of the capabilities
 )
 
-// builtInTLS reads the DSN's parameter tls as the driver does. It returns nil if TLS is off, or if the parameter names a
-// configuration that the program has registered with the driver.
-func builtInTLS(dsn string) *tls.Config {
-	_, query, _ := strings.Cut(dsn[strings.LastIndexByte(dsn, '/')+1:], "?")
-	parameters, _ := url.ParseQuery(query) // it skips what it cannot read
-	modes := parameters["tls"]
-	if len(modes) == 0 {
-		return nil
-	}
-	switch strings.ToLower(modes[len(modes)-1]) { // the last value counts
-	case "true", "1":
-		return &tls.Config{}
-	case "skip-verify", "preferred":
-		return &tls.Config{InsecureSkipVerify: true}
-	}
-	return nil
-}
-
 // fellBackToPlaintext reports whether a DSN that only prefers TLS has got an unencrypted session.
-func fellBackToPlaintext(ctx context.Context, db *sql.DB, dsn string) bool {
-	lower := strings.ToLower(dsn)
-	if !strings.Contains(lower, "tls=preferred") && !strings.Contains(lower, "allowfallbacktoplaintext=") {
+func fellBackToPlaintext(ctx context.Context, db *sql.DB, c *mysql.Config) bool {
+	if !c.AllowFallbackToPlaintext {
 		return false
 	}
 	var name, cipher string
@@ -58,11 +39,7 @@ func fellBackToPlaintext(ctx context.Context, db *sql.DB, dsn string) bool {
 
 // newTunnel leaves the server's DSN as it is, so that DSN bypasses the tunnel. The reason is MySQL's
 // caching_sha2_password: it needs a first login by a client that knows that its connection is encrypted.
-func newTunnel(addr string, settings *tls.Config) server.Tunnel {
-	settings = settings.Clone()
-	if settings.ServerName == "" && !settings.InsecureSkipVerify {
-		settings.ServerName, _, _ = net.SplitHostPort(addr)
-	}
+func newTunnel(settings *tls.Config) server.Tunnel {
 	return server.Tunnel{
 		Handshake: func(_ context.Context, client, socket net.Conn) (*tls.Conn, error) {
 			if err := relayGreeting(client, socket); err != nil {
@@ -77,9 +54,13 @@ func newTunnel(addr string, settings *tls.Config) server.Tunnel {
 
 // relayGreeting hides the offer of TLS from the client.
 func relayGreeting(client, socket net.Conn) error {
-	greeting, err := readMariaDBPacket(socket)
+	packet, err := readPacket(socket)
 	if err != nil {
 		return err
+	}
+	greeting := packet[headerSize:]
+	if len(greeting) >= 3 && greeting[0] == errorPacket {
+		return &mysql.MySQLError{Number: binary.LittleEndian.Uint16(greeting[1:]), Message: string(greeting[3:])}
 	}
 	const versionToCapabilities = 1 + 4 + 8 + 1 // the version's final NUL, the connection id, the salt and a filler
 	capabilitiesAt := bytes.IndexByte(greeting, 0) + versionToCapabilities
@@ -164,10 +145,10 @@ func newPacket(sequence byte, body []byte) []byte {
 
 func refusal(err error) []byte {
 	const badHandshake = 1043
-	reason, fromServer := errors.AsType[*mariaDBError](err)
+	reason, fromServer := errors.AsType[*mysql.MySQLError](err)
 	if !fromServer {
-		reason = &mariaDBError{code: badHandshake, text: err.Error()}
+		reason = &mysql.MySQLError{Number: badHandshake, Message: err.Error()}
 	}
-	code := binary.LittleEndian.AppendUint16(nil, reason.code)
-	return newPacket(0, slices.Concat([]byte{errorPacket}, code, []byte(reason.text)))
+	code := binary.LittleEndian.AppendUint16(nil, reason.Number)
+	return newPacket(0, slices.Concat([]byte{errorPacket}, code, []byte(reason.Message)))
 }
