@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/model/deliverylog"
 )
 
@@ -142,13 +143,13 @@ type Commit struct {
 func (c Commit) Has(offset int64) bool { return offset == c.Next-1 || offset < c.Next && !c.Single }
 
 // CommitAnswer is what happens to a commit.
-type CommitAnswer int
+type CommitAnswer = chaos.Answer
 
 // The answers.
 const (
-	PassCommit      CommitAnswer = iota
-	RefuseCommit                 // the broker never sees it, and the client gets an error
-	LoseCommitReply              // the broker accepts it, and the client sees its connection end
+	PassCommit      = chaos.Pass
+	RefuseCommit    = chaos.Refuse
+	LoseCommitReply = chaos.LoseReply
 )
 
 // CommitHooks are called for the commits of one instance. A request can hold several commits, and is refused or loses its reply

@@ -6,4 +6,16 @@
 //   - chaos/rabbit is such a proxy in front of a real RabbitMQ.
 //
 // They do exactly what the caller says. They make no random choice; random plans do.
+//
+// This package is exported only because another folder of the kit needs it. It can change in any release.
 package chaos
+
+// Answer says what happens to a commit or an ack. If a request holds several commits, Kafka's proxy takes the greatest answer.
+type Answer int
+
+// The answers.
+const (
+	Pass      Answer = iota
+	LoseReply        // the broker accepts it, and the client sees its connection end
+	Refuse           // the broker never sees it
+)

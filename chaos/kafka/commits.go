@@ -5,13 +5,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 var errReplyLost = errors.New("kafka: the reply is lost on purpose")
 
 // commit asks OnCommit what happens to an OffsetCommit.
 func (l *link) commit(q *request, message *kmsg.OffsetCommitRequest) ([]byte, error) {
-	answer := Pass
+	answer := chaos.Pass
 	if l.options.OnCommit != nil {
 		for _, t := range message.Topics {
 			for _, p := range t.Partitions {
@@ -19,11 +21,8 @@ func (l *link) commit(q *request, message *kmsg.OffsetCommitRequest) ([]byte, er
 			}
 		}
 	}
-	switch answer {
-	case Refuse:
-		return q.encodeReply(refusal(message, kerr.RebalanceInProgress)), nil
-	case TimeOut:
-		return q.encodeReply(refusal(message, kerr.RequestTimedOut)), nil
+	if answer == chaos.Refuse {
+		return q.encodeReply(refusal(message)), nil
 	}
 	reply, err := l.forward(q)
 	if err != nil {
@@ -32,21 +31,21 @@ func (l *link) commit(q *request, message *kmsg.OffsetCommitRequest) ([]byte, er
 	if err := l.reportCommitted(q, message, reply); err != nil {
 		return nil, err
 	}
-	if answer == LoseReply {
+	if answer == chaos.LoseReply {
 		return nil, errReplyLost
 	}
 	return reply, nil
 }
 
-// refusal answers every partition of a commit with an error.
-func refusal(message *kmsg.OffsetCommitRequest, why *kerr.Error) kmsg.Response {
+// refusal answers every partition of a commit with REQUEST_TIMED_OUT, which a real broker also answers while the group is stable.
+func refusal(message *kmsg.OffsetCommitRequest) kmsg.Response {
 	response := message.ResponseKind().(*kmsg.OffsetCommitResponse)
 	for _, t := range message.Topics {
 		topic := kmsg.NewOffsetCommitResponseTopic()
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
 			partition := kmsg.NewOffsetCommitResponseTopicPartition()
-			partition.Partition, partition.ErrorCode = p.Partition, why.Code
+			partition.Partition, partition.ErrorCode = p.Partition, kerr.RequestTimedOut.Code
 			topic.Partitions = append(topic.Partitions, partition)
 		}
 		response.Topics = append(response.Topics, topic)

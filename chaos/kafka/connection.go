@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 const (
@@ -22,7 +24,7 @@ const (
 type Options struct {
 	// OnCommit decides about an offset commit before the broker sees it. It is called for each partition of a request. One
 	// Refuse refuses the whole request; otherwise one LoseReply loses the whole reply.
-	OnCommit func(Commit) Answer
+	OnCommit func(Commit) chaos.Answer
 	// Committed is called after the broker has accepted a commit and before the consumer gets the reply.
 	Committed func(Commit)
 	// BeginsAtZero selects the topics in which a group without a commit is told the offset 0.
@@ -37,20 +39,6 @@ type Commit struct {
 	Partition int32
 	Offset    int64
 }
-
-// Answer says what happens to an offset commit.
-type Answer int
-
-const (
-	// Pass sends the commit to the broker.
-	Pass Answer = iota
-	// LoseReply sends the commit to the broker and ends the connection in place of the reply.
-	LoseReply
-	// Refuse answers the commit with REBALANCE_IN_PROGRESS. The broker does not see it, and no rebalance follows.
-	Refuse
-	// TimeOut is Refuse with REQUEST_TIMED_OUT, which a real broker also answers while the group is stable.
-	TimeOut
-)
 
 // Connection is a proxy between one consumer and the broker. It counts as one process: all clients that use its addresses
 // die together. Its methods may be called from several goroutines.

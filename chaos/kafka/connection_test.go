@@ -24,6 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 func TestConsumerSeesOnlyItsProxy(t *testing.T) {
@@ -138,20 +140,19 @@ func TestConsumerWithNewGroupProtocolIsKnown(t *testing.T) {
 
 func TestCommitIsBroken(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer    Answer
+		answer    chaos.Answer
 		committed int64
 		calls     int32 // of Committed
 	}{
-		"pass":       {Pass, 1, 1},
-		"refuse":     {Refuse, -1, 0},
-		"time out":   {TimeOut, -1, 0},
-		"lose reply": {LoseReply, 1, 1},
+		"pass":       {chaos.Pass, 1, 1},
+		"refuse":     {chaos.Refuse, -1, 0},
+		"lose reply": {chaos.LoseReply, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := withMessages(t, 1)
 			var asked, accepted atomic.Int32
 			client := newClient(t, connect(t, b, Options{
-				OnCommit: func(got Commit) Answer {
+				OnCommit: func(got Commit) chaos.Answer {
 					if want := (Commit{Group: group, Topic: topic, Partition: 0, Offset: 1}); got != want {
 						t.Errorf("got %+v, want %+v", got, want)
 					}
@@ -161,7 +162,7 @@ func TestCommitIsBroken(t *testing.T) {
 				Committed: func(Commit) { accepted.Add(1) },
 			}), kgo.RequestRetries(0))
 			err := client.CommitRecords(limited(t), read(t, client, 1)...)
-			if (err == nil) != (c.answer == Pass) {
+			if (err == nil) != (c.answer == chaos.Pass) {
 				t.Errorf("the consumer got %v", err)
 			}
 			if at := committed(t, b); at != c.committed || accepted.Load() != c.calls || asked.Load() != 1 {
@@ -177,11 +178,11 @@ func TestConsumerKilledBeforeAndAfterItsCommit(t *testing.T) {
 			b := withMessages(t, 1)
 			var c *Connection
 			c = connect(t, b, Options{
-				OnCommit: func(Commit) Answer {
+				OnCommit: func(Commit) chaos.Answer {
 					if name == "before" {
 						c.Cut()
 					}
-					return Pass
+					return chaos.Pass
 				},
 				Committed: func(Commit) { c.Cut() },
 			})

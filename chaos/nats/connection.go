@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
@@ -16,8 +17,8 @@ const closeTimeout = 30 * time.Second
 // Options configure a connection. The functions are called on the goroutine that serves the consumer, so a function that waits
 // holds the ack back. They may call Cut and Expire.
 type Options struct {
-	// OnAck decides about an ack or a term before the server sees it.
-	OnAck func(Ack) Answer
+	// OnAck decides about an ack or a term before the server sees it. After Refuse, AckWait runs out at once.
+	OnAck func(Ack) chaos.Answer
 	// Acked is called after the server has accepted it, and before the consumer can know. A consumer with AckNone finishes each
 	// message when it is delivered; then only Acked is called.
 	Acked func(Ack)
@@ -31,18 +32,6 @@ type Ack struct {
 	All              bool   // the consumer has AckAll: all earlier messages are finished, too
 	Term             bool   // the consumer has given the message up
 }
-
-// Answer says what happens to an ack.
-type Answer int
-
-const (
-	// Pass sends the ack to the server.
-	Pass Answer = iota
-	// LoseReply sends it to the server and ends the connection.
-	LoseReply
-	// Lose drops the ack, and AckWait runs out at once: the server delivers the message again.
-	Lose
-)
 
 // Connection is a proxy between one consumer and the server. It counts as one process: all clients that use its address die
 // together. Its methods may be called from several goroutines.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 // link is one connection of a consumer, with the one to the server behind it.
@@ -75,11 +77,11 @@ func (l *link) ack(m message, f frame) bool {
 	l.acking.Lock()
 	defer l.acking.Unlock()
 	a := Ack{m.stream, m.name, m.sequence, policy == jetstream.AckAllPolicy, bytes.HasPrefix(f.payload, []byte("+TERM"))}
-	answer := Pass
+	answer := chaos.Pass
 	if l.options.OnAck != nil {
 		answer = l.options.OnAck(a)
 	}
-	if answer == Lose {
+	if answer == chaos.Refuse {
 		return l.server.answer(f.subject, []byte(nak)) == nil
 	}
 	payload := f.payload
@@ -94,7 +96,7 @@ func (l *link) ack(m message, f frame) bool {
 	if l.options.Acked != nil {
 		l.options.Acked(a)
 	}
-	if answer == LoseReply {
+	if answer == chaos.LoseReply {
 		return false
 	}
 	if pulls {

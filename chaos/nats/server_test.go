@@ -11,6 +11,8 @@ import (
 
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 const (
@@ -144,14 +146,14 @@ func TestLostAckBringsMessageAgain(t *testing.T) {
 	s := withMessages(t, "a")
 	var sent, accepted atomic.Int64 // the race detector sees no order in the server's reply
 	r := read(t, s, Options{
-		OnAck: func(a Ack) Answer {
+		OnAck: func(a Ack) chaos.Answer {
 			if a != (Ack{Stream: stream, Consumer: name, Sequence: 1}) {
 				t.Errorf("ack %+v", a)
 			}
 			if sent.Add(1) == 1 {
-				return Lose
+				return chaos.Refuse
 			}
-			return Pass
+			return chaos.Pass
 		},
 		Acked: func(Ack) { accepted.Add(1) },
 	})
@@ -168,11 +170,11 @@ func TestAckCountsAlthoughConnectionBreaks(t *testing.T) {
 	s := withMessages(t, "a", "b")
 	acked := make(chan Ack, 10)
 	r := read(t, s, Options{
-		OnAck: func(a Ack) Answer {
+		OnAck: func(a Ack) chaos.Answer {
 			if a.Sequence == 2 {
-				return LoseReply
+				return chaos.LoseReply
 			}
-			return Pass
+			return chaos.Pass
 		},
 		Acked: func(a Ack) { acked <- a },
 	})

@@ -11,14 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/chaos/shortage"
 )
 
 // Options configure a connection. While one of the functions runs, the proxy holds back what the client sends. They may
 // call every method but Flush and Close.
 type Options struct {
-	// OnAck decides about an ack before the server sees it.
-	OnAck func(Ack) Answer
+	// OnAck decides about an ack before the server sees it. Refuse breaks the connection, too, because TCP loses an ack only that way.
+	OnAck func(Ack) chaos.Answer
 	// Acked is called once the server has taken an ack. With autoAck only Acked is called, at the delivery.
 	Acked func(Ack)
 	_     struct{}
@@ -30,16 +31,6 @@ type Ack struct {
 	Number int64
 	How    string // such as "a nack without requeue"; empty: by an ack of this message alone
 }
-
-// Answer says what happens to an ack.
-type Answer int
-
-// The answers. TCP loses an ack only together with its connection.
-const (
-	Pass       Answer = iota
-	BreakAfter        // the server gets the ack, and the connection breaks
-	Lose              // the connection breaks first
-)
 
 // Connection is a proxy for one process. Its methods may be called from several goroutines.
 type Connection struct {

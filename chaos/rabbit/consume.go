@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/effectonce/effectonce/chaos"
 )
 
 type consumer struct {
@@ -204,29 +206,29 @@ func (l *link) commit(ch *channel, c *command) {
 // them.
 func (l *link) decide(ch *channel, settlements []settlement, forward func() bool) {
 	answer := l.askOnAck(settlements)
-	if answer != Lose && forward() {
+	if answer != chaos.Refuse && forward() {
 		l.finish(ch, settlements)
 	}
-	if answer != Pass {
+	if answer != chaos.Pass {
 		l.end()
 	}
 }
 
 // askOnAck asks about each message that ends for good, and returns the first answer that is a fault.
-func (l *link) askOnAck(settlements []settlement) Answer {
+func (l *link) askOnAck(settlements []settlement) chaos.Answer {
 	onAck := l.process.options.OnAck
 	if onAck == nil {
-		return Pass
+		return chaos.Pass
 	}
 	for _, s := range settlements {
 		if s.requeue {
 			continue
 		}
-		if answer := onAck(s.ack()); answer != Pass {
+		if answer := onAck(s.ack()); answer != chaos.Pass {
 			return answer
 		}
 	}
-	return Pass
+	return chaos.Pass
 }
 
 // finish notes the settlements that the server has accepted.

@@ -179,17 +179,11 @@ func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapter
 	}
 	connection, err := b.kafka.Connect(kafka.Options{
 		BeginsAtZero: func(topic string) bool { return topic != b.topic }, // as commitStart does for that one
-		OnCommit: func(c kafka.Commit) kafka.Answer {
+		OnCommit: func(c kafka.Commit) adapters.CommitAnswer {
 			if !ofPlan(c) {
-				return kafka.Pass
+				return adapters.PassCommit
 			}
-			switch hooks.Before(adapters.Commit{Partition: int(c.Partition), Next: c.Offset}) {
-			case adapters.RefuseCommit:
-				return kafka.TimeOut
-			case adapters.LoseCommitReply:
-				return kafka.LoseReply
-			}
-			return kafka.Pass
+			return hooks.Before(adapters.Commit{Partition: int(c.Partition), Next: c.Offset})
 		},
 		Committed: func(c kafka.Commit) {
 			if ofPlan(c) {

@@ -171,17 +171,11 @@ func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapter
 		return c
 	}
 	connection, err := b.nats.Connect(nats.Options{
-		OnAck: func(a nats.Ack) nats.Answer {
+		OnAck: func(a nats.Ack) adapters.CommitAnswer {
 			if !ofPlan(a) {
-				return nats.Pass
+				return adapters.PassCommit
 			}
-			switch hooks.Before(commitOf(a)) {
-			case adapters.RefuseCommit:
-				return nats.Lose
-			case adapters.LoseCommitReply:
-				return nats.LoseReply
-			}
-			return nats.Pass
+			return hooks.Before(commitOf(a))
 		},
 		Acked: func(a nats.Ack) {
 			if ofPlan(a) {

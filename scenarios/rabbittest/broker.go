@@ -173,13 +173,12 @@ func (b *broker) Connect(_ context.Context, hooks adapters.CommitHooks) (adapter
 		commit = adapters.Commit{Next: a.Number + 1, Single: true, Detail: a.How}
 		return commit, a.Number > 0 && a.Queue == b.queue
 	}
-	answers := map[adapters.CommitAnswer]rabbit.Answer{adapters.RefuseCommit: rabbit.Lose, adapters.LoseCommitReply: rabbit.BreakAfter}
 	connection, err := b.space.Connect(rabbit.Options{
-		OnAck: func(a rabbit.Ack) rabbit.Answer {
+		OnAck: func(a rabbit.Ack) adapters.CommitAnswer {
 			if commit, isOwn := commitOf(a); isOwn {
-				return answers[hooks.Before(commit)]
+				return hooks.Before(commit)
 			}
-			return rabbit.Pass
+			return adapters.PassCommit
 		},
 		Acked: func(a rabbit.Ack) {
 			if commit, isOwn := commitOf(a); isOwn {

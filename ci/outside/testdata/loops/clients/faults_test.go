@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/chaos/kafka"
 )
 
@@ -65,9 +66,9 @@ func TestFaultsReachClients(t *testing.T) {
 // The broker never gets the offsets, so the next consumer begins at the start.
 func commitRefused(s scene) {
 	var last atomic.Int64
-	first := s.start(kafka.Options{OnCommit: func(c kafka.Commit) kafka.Answer {
+	first := s.start(kafka.Options{OnCommit: func(c kafka.Commit) chaos.Answer {
 		last.Store(c.Offset)
-		return kafka.TimeOut
+		return chaos.Refuse
 	}}, nil)
 	first.expect(s, "m0")
 	s.until("a commit is refused", func() bool { return last.Load() > 0 })
@@ -81,11 +82,11 @@ func commitRefused(s scene) {
 func replyLost(s scene) {
 	var asked, lost atomic.Int32
 	c := s.start(kafka.Options{
-		OnCommit: func(kafka.Commit) kafka.Answer {
+		OnCommit: func(kafka.Commit) chaos.Answer {
 			if asked.Add(1) == 1 {
-				return kafka.LoseReply
+				return chaos.LoseReply
 			}
-			return kafka.Pass
+			return chaos.Pass
 		},
 		Committed: func(kafka.Commit) { lost.CompareAndSwap(0, asked.Load()) },
 	}, nil)
