@@ -61,27 +61,29 @@ func (d Database[DB]) Service(open func(alive context.Context, db DB) Handler) H
 }
 
 // Loop returns a harness for a consume loop beside this database. run is one instance of the loop, and gets connections of its own.
-func (d Database[DB]) Loop(l *adapters.Loop, run func(ctx context.Context, env adapters.LoopEnv, db DB) error) Harness {
+func (d Database[DB]) Loop[E any](name string, l *adapters.Loop, envOf func(adapters.LoopEnv) E, run func(context.Context, E, DB) error) Harness {
 	h := d.harness()
-	h.Loop = l
+	h.Name, h.Loop = name, l
 	l.Run = func(ctx context.Context, env adapters.LoopEnv) error {
 		db, err := d.open(env.Env)
 		if err != nil {
 			return err
 		}
-		return run(ctx, env, db)
+		return run(ctx, envOf(env), db)
 	}
 	return h
 }
 
 // Relay returns a harness for an outbox relay between this database and the broker of l. run is one instance of the relay.
-func (d Database[DB]) Relay(l *adapters.Loop, write func(context.Context, adapters.LoopEnv, DB, Event) error, run func(context.Context, adapters.LoopEnv, DB) error) Harness {
+func (d Database[DB]) Relay[E any](name string, l *adapters.Loop, envOf func(adapters.LoopEnv) E,
+	write func(context.Context, E, DB, Event) error, run func(context.Context, E, DB) error,
+) Harness {
 	l.OpenWriter = func(env adapters.LoopEnv) (adapters.Writer, error) {
 		db, err := d.open(env.Env)
-		writer := func(ctx context.Context, e Event) error { return write(ctx, env, db, e) }
+		writer := func(ctx context.Context, e Event) error { return write(ctx, envOf(env), db, e) }
 		return writer, err
 	}
-	return d.Loop(l, run)
+	return d.Loop(name, l, envOf, run)
 }
 
 func (d Database[DB]) harness() Harness {

@@ -17,13 +17,7 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {
 	t.Helper()
-	h := d.Relay(loopOf(t, options),
-		func(ctx context.Context, env adapters.LoopEnv, db DB, e scenarios.Event) error {
-			return write(ctx, envOf(env), db, e)
-		},
-		func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
-	h.Name = t.Name()
-	return h
+	return d.Relay(t.Name(), loopOf(t, options), envOf, write, run)
 }
 
 const acksQuestion = "the relay publishes to the topic %q without acks=all, so a crash of the partition's leader loses events " +

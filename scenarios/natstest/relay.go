@@ -19,13 +19,7 @@ func Relay[DB any](t testing.TB, d scenarios.Database[DB], write func(ctx contex
 	run func(ctx context.Context, env Env, db DB) error, options ...Option,
 ) scenarios.Harness {
 	t.Helper()
-	h := d.Relay(loopOf(options),
-		func(ctx context.Context, env adapters.LoopEnv, db DB, e scenarios.Event) error {
-			return write(ctx, envOf(env), db, e)
-		},
-		func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
-	h.Name = t.Name()
-	return h
+	return d.Relay(t.Name(), loopOf(options), envOf, write, run)
 }
 
 func (b *broker) Published(ctx context.Context) (published []adapters.Publication, err error) {

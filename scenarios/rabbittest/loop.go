@@ -100,9 +100,7 @@ func Loop(t testing.TB, run func(ctx context.Context, env Env) error, options ..
 // LoopWith is [Loop] with a database, such as pgtest.Database. Each instance has connections of its own, which break with it.
 func LoopWith[DB any](t testing.TB, d scenarios.Database[DB], run func(ctx context.Context, env Env, db DB) error, options ...Option) scenarios.Harness {
 	t.Helper()
-	h := d.Loop(loopOf(t, options), func(ctx context.Context, env adapters.LoopEnv, db DB) error { return run(ctx, envOf(env), db) })
-	h.Name = t.Name()
-	return h
+	return d.Loop(t.Name(), loopOf(t, options), envOf, run)
 }
 
 func loopOf(t testing.TB, options []Option) *adapters.Loop {
