@@ -157,7 +157,7 @@ func TestPageOfPass(t *testing.T) {
 		Bounds:    []checker.Bound{checker.BoundOf("lease extended", 100)}, Gaps: []string{"Upstream: it is not set"},
 	})
 	for _, want := range []string{
-		"Nothing broke in 1,234 plans.", "9 of 9 once", "2 duplicates of 9", "unguarded *", "there is no network", "SurvivesRestart", "2 of 3", "lease extended", "it is not set",
+		"Nothing broke in 1,234 plans.", "9 of 9 once", "2 duplicates of 9 *", "unguarded", "there is no network", "SurvivesRestart", "2 of 3", "lease extended", "it is not set",
 		"the store allowed it in 1 of 4 tries", "repeats the effect: 5 of 6", "facts: leases", "missing capabilities: Burier",
 		"the test states OneUser()", "the test states LogsDeliveries(&#34;&lt;b&gt;&#34;)",
 	} {

@@ -92,60 +92,15 @@ func withdrawn(r *checker.Report) (s section) {
 
 // matrix shows the guarantee matrix: how often an effect was lost or repeated.
 func matrix(r *checker.Report) section {
-	enough := fmt.Sprintf("A cell says \"exactly once\" from %d messages on.", checker.EnoughMessages)
-	s := section{Note: enough, Title: "Effects of messages, by fault class and kind of effect", Head: []string{""}, IsFolded: true}
-	var modes, classes []string
-	cells := map[[2]string]cell{}
-	for i := range r.Matrix {
-		m := &r.Matrix[i]
-		if m.NotTried != "" {
-			continue
-		}
-		mode := m.EffectMode
-		if !m.Guaranteed {
-			mode += " *"
-			s.Note = "Each effect in a column without * must happen exactly once. The others are only measured. " + enough +
-				" Under unique-key, forward-only and idempotency-key, the receiver drops the duplicates, and not the store."
-		}
-		modes = wording.AppendNew(modes, mode)
-		classes = wording.AppendNew(classes, m.FaultClass)
-		c := cell{Text: m.Verdict(), Class: "mute"}
-		if m.Lost+m.Extra > 0 {
-			c.Class = "new"
-		}
-		cells[[2]string{m.FaultClass, mode}] = c
-	}
-	if classes == nil {
+	tried := slices.DeleteFunc(slices.Clone(r.Matrix), func(m checker.MatrixCell) bool { return m.NotTried != "" })
+	if len(tried) == 0 {
 		return section{}
 	}
-	s.Head = append(s.Head, modes...)
-	for _, class := range classes {
-		row := []cell{{Text: class, Note: faultsOf(class)}}
-		for _, mode := range modes {
-			row = append(row, cmp.Or(cells[[2]string{class, mode}], cell{Text: "–", Class: "mute"}))
-		}
-		s.Rows = append(s.Rows, row)
+	note := fmt.Sprintf("A cell says \"exactly once\" from %d messages on.", checker.EnoughMessages)
+	if slices.ContainsFunc(tried, func(m checker.MatrixCell) bool { return !m.Guaranteed }) {
+		note += " Under unique-key, forward-only and idempotency-key, the receiver drops the duplicates, and not the store."
 	}
-	return s
-}
-
-// faultsOf says what goes wrong in a class of faults.
-func faultsOf(class string) string {
-	return map[string]string{
-		"none":            "no faults",
-		"broker":          "duplicates, another order",
-		"stalled-worker":  "for longer than its lease",
-		"request":         "one request or reply lost",
-		"handler":         "errors, dead letters",
-		"external-effect": "its request or reply lost",
-		"clock":           "wrong, jumping or frozen",
-		"window":          "a redelivery at its end",
-		"network":         "latency, resets, partitions",
-		"server-crash":    "kill -9",
-		"server-pause":    "for longer than a lease",
-		"connections":     "the server accepts no more",
-		"all":             "several at once",
-	}[class]
+	return section{Title: "Effects of messages, by fault class and kind of effect", Note: note, Steps: []string{tried.String()}, IsFolded: true}
 }
 
 // notChecked lists what the run did not try or check, by the reason.
