@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,9 +118,7 @@ func parseDSN(dsn, addr, application string) (*pgxpool.Config, error) {
 	if err := connstring.CheckPostgres(dsn, conn.RuntimeParams); err != nil {
 		return nil, err
 	}
-	if conn.ConnectTimeout == 0 {
-		conn.ConnectTimeout = connectWait
-	}
+	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, connectWait)
 	if application != "" {
 		if err := checkApplication(application); err != nil {
 			return nil, err

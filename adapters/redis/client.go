@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha1"
 	"encoding/hex"
@@ -189,12 +190,8 @@ func settingsFor(url string, o Options) (*goredis.Options, error) {
 	if settings.PoolSize <= 0 {
 		settings.PoolSize = defaultPoolSize
 	}
-	if settings.DialTimeout == 0 {
-		settings.DialTimeout = ioTimeout
-	}
-	if settings.ReadTimeout == 0 {
-		settings.ReadTimeout = ioTimeout
-	}
+	settings.DialTimeout = cmp.Or(settings.DialTimeout, ioTimeout)
+	settings.ReadTimeout = cmp.Or(settings.ReadTimeout, ioTimeout)
 	settings.Dialer = deferred(goredis.NewDialer(settings))
 	// The store has one small pipeline and no push messages, so it needs no second pool and only a short handshake.
 	redisoptions.OnePool(settings)

@@ -3,6 +3,7 @@ package redis
 import (
 	"errors"
 	"net"
+	"slices"
 	"strings"
 
 	goredis "github.com/redis/go-redis/v9"
@@ -52,12 +53,10 @@ func isReply(err error) bool {
 
 // isUnreachable reports whether the driver could not connect, or knew that the node had failed.
 func isUnreachable(err error) bool {
-	var dialed *dialError // from a client made by Open
-	if errors.As(err, &dialed) {
+	if _, found := errors.AsType[*dialError](err); found { // from a client made by Open
 		return true
 	}
-	var netErr *net.OpError // from a client given to New
-	if errors.As(err, &netErr) && netErr.Op == "dial" {
+	if netErr, found := errors.AsType[*net.OpError](err); found && netErr.Op == "dial" { // from a client given to New
 		return true
 	}
 	// Older versions of go-redis lack ErrClusterTopologyUnhealthy.
@@ -72,10 +71,5 @@ func neverSent(err error) bool {
 	if isPoolFull(err) || errors.Is(err, goredis.ErrClosed) {
 		return true
 	}
-	for _, prefix := range refusals() {
-		if goredis.HasErrorPrefix(err, prefix+" ") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(refusals(), func(prefix string) bool { return goredis.HasErrorPrefix(err, prefix+" ") })
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,9 +68,7 @@ func New(client goredis.UniversalClient, o Options) (*Store, error) {
 	if err := checkNamespace(o.Namespace); err != nil {
 		return nil, fmt.Errorf("redis: new: %w", err)
 	}
-	if o.Partitions == 0 {
-		o.Partitions = defaultPartitions
-	}
+	o.Partitions = cmp.Or(o.Partitions, defaultPartitions)
 	if o.Partitions < 0 || o.Partitions > maxPartitions {
 		return nil, fmt.Errorf("redis: new: Partitions %d is not between 1 and %d", o.Partitions, maxPartitions)
 	}

@@ -1,6 +1,7 @@
 package redisttl
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -36,11 +37,7 @@ func (c *claims) remember(key, token string, began time.Time, lease time.Duratio
 	if len(c.held) < max(c.sweepAt, minSweep) {
 		return
 	}
-	for k, h := range c.held {
-		if h.until.Before(began) {
-			delete(c.held, k)
-		}
-	}
+	maps.DeleteFunc(c.held, func(_ string, h held) bool { return h.until.Before(began) })
 	c.sweepAt = 2 * len(c.held)
 }
 

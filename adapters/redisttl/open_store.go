@@ -1,6 +1,7 @@
 package redisttl
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -76,9 +77,7 @@ func New(client goredis.UniversalClient, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redisttl: new: %w", err)
 	}
-	if o.Window == 0 {
-		o.Window = model.DefaultWindow
-	}
+	o.Window = cmp.Or(o.Window, model.DefaultWindow)
 	if o.Window < time.Millisecond {
 		return nil, fmt.Errorf("redisttl: new: Window %v is shorter than 1ms", o.Window)
 	}

@@ -128,10 +128,7 @@ func (b *Broker) addresses() []string {
 // Close ends all connections and the broker. In a real cluster it deletes what was made here.
 func (b *Broker) Close() error {
 	b.mu.Lock()
-	var open []*Connection
-	for c := range b.connections {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(b.connections))
 	b.mu.Unlock()
 	var err error
 	for _, c := range open {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,10 +85,7 @@ func Start() (_ *Server, err error) {
 // Close ends all connections and the server, and removes its folder.
 func (s *Server) Close() error {
 	s.mu.Lock()
-	var open []*Connection
-	for c := range s.connections {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(s.connections))
 	s.mu.Unlock()
 	var err error
 	for _, c := range open {

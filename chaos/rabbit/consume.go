@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"crypto/rand"
 	"maps"
 	"math"
@@ -80,9 +81,7 @@ func (l *link) deliver(c *command) {
 	if m.ReadAt.IsZero() {
 		m.ReadAt = time.Now()
 	}
-	if l.process.seen.First == 0 {
-		l.process.seen.First = m.Number
-	}
+	l.process.seen.First = cmp.Or(l.process.seen.First, m.Number)
 	l.mu.Unlock()
 	if receiver.autoAck {
 		l.finish(ch, []settlement{{tag: c.tag, message: m, how: "autoAck"}})

@@ -108,10 +108,7 @@ func sentence(r *checker.Reason) string {
 
 // plainName names the test, or else the store.
 func (w *row) plainName() string {
-	name := w.report.Test
-	if name == "" {
-		name = w.report.Store
-	}
+	name := cmp.Or(w.report.Test, w.report.Store)
 	if w.report.Shard != "" {
 		name += ", shard " + w.report.Shard
 	}

@@ -203,8 +203,7 @@ func checkConsistency(r *checker.Report) error {
 
 // withoutPath removes the file name from an error, because the summary prints it anyway.
 func withoutPath(err error) error {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, found := errors.AsType[*fs.PathError](err); found {
 		return at.Err
 	}
 	return err

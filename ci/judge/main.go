@@ -52,8 +52,7 @@ func run(paths []string, stdout, stderr io.Writer) (code int) {
 func judgeFile(path string, to io.Writer) (checker.Verdict, error) {
 	text, err := textfile.ReadText(path)
 	if err != nil {
-		var at *fs.PathError
-		if errors.As(err, &at) {
+		if at, found := errors.AsType[*fs.PathError](err); found {
 			err = at.Err
 		}
 		return unusable, fmt.Errorf("%s: %w; name a file that holds a whole history", path, err)
@@ -77,8 +76,7 @@ func judgeFile(path string, to io.Writer) (checker.Verdict, error) {
 
 // place puts the file and the line in front of an error.
 func place(path string, err error) string {
-	var line *textfile.LineError
-	if errors.As(err, &line) {
+	if line, found := errors.AsType[*textfile.LineError](err); found {
 		return fmt.Sprintf("%s:%d: %v", path, line.Line, line.Err)
 	}
 	return fmt.Sprintf("%s: %v", path, err)

@@ -1,6 +1,7 @@
 package mariadbtest
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -163,9 +164,7 @@ func (d *databases) retireIfChanged(ctx context.Context) (string, error) {
 	p := d.private
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.initialState == "" {
-		p.initialState = state
-	}
+	p.initialState = cmp.Or(p.initialState, state)
 	if state != p.initialState {
 		p.retire()
 	}

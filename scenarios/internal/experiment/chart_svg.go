@@ -109,14 +109,10 @@ func (p *plot) legend() {
 
 func (p *plot) path(all []point) string {
 	var words []string
-	for i, at := range all {
-		verb := "L"
-		if i == 0 {
-			verb = "M"
-		}
-		words = append(words, fmt.Sprintf("%s%.1f %.1f", verb, p.x(at.x), p.y(at.y)))
+	for _, at := range all {
+		words = append(words, fmt.Sprintf("%.1f %.1f", p.x(at.x), p.y(at.y)))
 	}
-	return strings.Join(words, "")
+	return "M" + strings.Join(words, "L")
 }
 
 func (p *plot) text(x, y float64, anchor, text string) {

@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,7 @@ func Run(ctx context.Context, t target.Target, c *config.Config) (Experiment, er
 	if err != nil {
 		return Experiment{}, err
 	}
-	e := Experiment{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Messages: c.Messages}
-	if e.Messages == 0 {
-		e.Messages = defaultMessages
-	}
+	e := Experiment{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Messages: cmp.Or(c.Messages, defaultMessages)}
 	rows, err := measureAll(ctx, g, e.Messages)
 	if err != nil {
 		return Experiment{}, err

@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -73,9 +74,7 @@ func (r *Result) String() string {
 	reasons, names := []string{}, map[string][]string{}
 	for i := range r.Rows {
 		if row := &r.Rows[i]; row.WhyNot != "" {
-			if names[row.WhyNot] == nil {
-				reasons = append(reasons, row.WhyNot)
-			}
+			reasons = wording.AppendNew(reasons, row.WhyNot)
 			names[row.WhyNot] = append(names[row.WhyNot], row.Saboteur)
 		}
 	}

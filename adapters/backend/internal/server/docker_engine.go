@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,12 +24,7 @@ func hasEngine(ctx context.Context, o Options) bool {
 		return true
 	}
 	// Podman, and a socket that is mounted into the container of a CI job, come without the docker command.
-	for _, host := range engineHosts() {
-		if acceptsConnection(ctx, host) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(engineHosts(), func(host string) bool { return acceptsConnection(ctx, host) })
 }
 
 // engineHosts lists the addresses at which testcontainers looks for an engine.
