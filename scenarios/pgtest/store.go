@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
@@ -88,13 +86,9 @@ func (d *databases) countRows(ctx context.Context, name string) (map[string]int,
 
 // ping opens a new connection, because an old one still answers when the server accepts no more.
 func (d *databases) ping(ctx context.Context, _ string) error {
-	config, err := d.configOf("", "")
+	conn, err := d.connectHome(ctx)
 	if err != nil {
 		return err
-	}
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return failed("ping", err)
 	}
 	defer conn.Close(ctx)
 	return failed("ping", conn.Ping(ctx))
