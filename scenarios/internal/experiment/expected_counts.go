@@ -102,9 +102,9 @@ func (r *Row) checkRates(s rowSettings, messages int, wrong func(string, ...any)
 		r.AcksRange = rangeOf(messages, s.ackLoss)
 	}
 	acks := messages + r.AcksLost // one acknowledgement of each message arrives
-	r.CrashRange = rangeUntil(acks, s.crash)
+	r.CrashRange = rangeUntil(acks, rateOfCrashes)
 	if s.mode == plan.AtMostOnce { // deliveries that crash are acknowledged, too
-		r.CrashRange = rangeOf(acks, s.crash)
+		r.CrashRange = rangeOf(acks, rateOfCrashes)
 	}
 	for _, c := range []struct {
 		name    string

@@ -37,7 +37,7 @@ func TestPlanPredictsEffects(t *testing.T) {
 func TestImprobableRateIsReported(t *testing.T) {
 	r := Row{AcksLost: 1_300, Crashes: 400}
 	var reported []string
-	r.checkRates(rowSettings{mode: plan.AtLeastOnce, ackLoss: 0.05, crash: 0.02}, 20_000, func(format string, a ...any) { reported = append(reported, format) })
+	r.checkRates(rowSettings{mode: plan.AtLeastOnce, ackLoss: 0.05}, 20_000, func(format string, a ...any) { reported = append(reported, format) })
 	if len(reported) != 1 || !strings.Contains(reported[0], "5 sigma") {
 		t.Errorf("reported %q, want one rate outside 5 sigma", reported)
 	}

@@ -14,13 +14,13 @@ const (
 // curveRates lists the rates of lost acknowledgements on the curve.
 func curveRates() []float64 { return []float64{0, 0.01, 0.02, rateOfLostAcks, 0.10, 0.20} }
 
-// rowSettings says how one row handles its messages, and at which rates faults happen.
+// rowSettings says how one row handles its messages, and at which rate acknowledgements are lost.
 type rowSettings struct {
-	table          table
-	onCurve        bool // the row is on the curve, too
-	semantics      string
-	mode           plan.EffectMode
-	ackLoss, crash float64
+	table     table
+	onCurve   bool // the row is on the curve, too
+	semantics string
+	mode      plan.EffectMode
+	ackLoss   float64
 }
 
 type table int
@@ -71,9 +71,6 @@ func allRows(p target.Profile) []rowSettings {
 			s.table, s.ackLoss = curve, rate
 			all = append(all, s)
 		}
-	}
-	for i := range all {
-		all[i].crash = rateOfCrashes
 	}
 	return all
 }

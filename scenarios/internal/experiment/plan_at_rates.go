@@ -70,7 +70,7 @@ type chances struct {
 	key  int
 }
 
-func (c chances) crashes(delivery int) bool { return c.draw(c.row.crash, "crash", delivery) }
+func (c chances) crashes(delivery int) bool { return c.draw(rateOfCrashes, "crash", delivery) }
 
 // losesAck reports whether the n-th acknowledgement of the message is lost.
 func (c chances) losesAck(n int) bool {

@@ -98,7 +98,7 @@ func measureRow(ctx context.Context, g *campaign.Campaign, s rowSettings, number
 		return Row{}, fmt.Errorf("scenarios: %s: the delivery experiment took longer than the dedup window, %v, after which the store forgets; use fewer messages (EFFECTONCE_MESSAGES)", g.Target.Name, contract.Window)
 	}
 	r.History.Seed = g.Config.Seed
-	row := Row{Semantics: s.semantics, EffectMode: s.mode, AckLoss: s.ackLoss, Crash: s.crash, plan: plan, ran: r}
+	row := Row{Semantics: s.semantics, EffectMode: s.mode, AckLoss: s.ackLoss, Crash: rateOfCrashes, plan: plan, ran: r}
 	judge := &stores.Judge{ByKey: true}
 	j := r.Judge(judge)
 	row.countEffects(r.History)
