@@ -7,10 +7,14 @@ import (
 
 // Bind returns a single query without its semicolon, with the result of next in place of each $1 outside quotes and comments.
 func Bind(d Dialect, query string, next func() string) (string, error) {
-	statement, err := onlyStatement(d, query)
+	statements, err := SplitQuery(d, query, d == MySQL)
 	if err != nil {
 		return "", err
 	}
+	if len(statements) != 1 {
+		return "", errors.New("the query must be one statement")
+	}
+	statement := statements[0]
 	var bound strings.Builder
 	copied := 0
 	for _, t := range statement.Tokens {
@@ -31,22 +35,4 @@ func (d Dialect) Respell(query string) string {
 		return bound
 	}
 	return query
-}
-
-func onlyStatement(d Dialect, query string) (Statement, error) {
-	var found []Statement
-	s := splitter{dialect: d, rest: query, delimiter: ";", escapes: d == MySQL}
-	for s.rest != "" {
-		statement, closed := s.statement()
-		if !closed {
-			return Statement{}, errors.New("a quote or comment of the query never ends")
-		}
-		if statement.Tokens != nil {
-			found = append(found, statement)
-		}
-	}
-	if len(found) != 1 {
-		return Statement{}, errors.New("the query must be one statement")
-	}
-	return found[0], nil
 }

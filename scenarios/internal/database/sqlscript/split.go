@@ -128,8 +128,6 @@ func (s *splitter) isData(previous, text string) bool {
 		return true
 	case Token{Text: text}.Is("NULL|TRUE|FALSE"):
 		return true
-	case text == "'$1'":
-		return false // Bind has to see this mistake in order to refuse it
 	}
 	// A string is data only in Postgres, because MySQL can execute a string later.
 	return s.dialect == Postgres && text[0] == '\''
