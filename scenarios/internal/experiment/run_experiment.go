@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,7 @@ func Run(ctx context.Context, t target.Target, c *config.Config) (Experiment, er
 	if err != nil {
 		return Experiment{}, err
 	}
-	e := Experiment{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Messages: c.Messages}
-	if e.Messages == 0 {
-		e.Messages = defaultMessages
-	}
+	e := Experiment{Schema: checker.Schema, Store: t.Name, Seed: c.Seed, Messages: cmp.Or(c.Messages, defaultMessages)}
 	rows, err := measureAll(ctx, g, e.Messages)
 	if err != nil {
 		return Experiment{}, err
@@ -100,7 +98,7 @@ func measureRow(ctx context.Context, g *campaign.Campaign, s rowSettings, number
 		return Row{}, fmt.Errorf("scenarios: %s: the delivery experiment took longer than the dedup window, %v, after which the store forgets; use fewer messages (EFFECTONCE_MESSAGES)", g.Target.Name, contract.Window)
 	}
 	r.History.Seed = g.Config.Seed
-	row := Row{Semantics: s.semantics, EffectMode: s.mode, AckLoss: s.ackLoss, Crash: s.crash, plan: plan, ran: r}
+	row := Row{Semantics: s.semantics, EffectMode: s.mode, AckLoss: s.ackLoss, Crash: rateOfCrashes, plan: plan, ran: r}
 	judge := &stores.Judge{ByKey: true}
 	j := r.Judge(judge)
 	row.countEffects(r.History)
