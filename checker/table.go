@@ -73,7 +73,7 @@ func (r Row) whenRepeated() string {
 	if slices.Contains(causes, model.ExpiredLease) {
 		return "in its successor"
 	}
-	return "if the effect has happened, and is not recorded"
+	return "if that comes between effect and record"
 }
 
 // Remark is what a row says beside its result.

@@ -11,7 +11,7 @@ import (
 func TestRowWithRepeatsNeverSaysOnce(t *testing.T) {
 	const want = `when                          the effect happens
 two workers race              once
-a worker crashes              may repeat   if the effect has happened, and is not recorded
+a worker crashes              may repeat   if that comes between effect and record
 a worker outlasts its lease   may repeat   in its successor`
 	table := checker.Table{
 		{When: "two workers race", Result: checker.RowOnce},

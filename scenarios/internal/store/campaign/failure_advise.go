@@ -9,6 +9,7 @@ import (
 
 	"github.com/effectonce/effectonce/checker"
 	"github.com/effectonce/effectonce/checker/stores"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -35,6 +36,25 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 		}
 	}
 	found.Fix = cmp.Or(fixAfterFallback(f), g.fixOfCall(f), g.fixOfInvariant(f))
+}
+
+// adviseByStatements replaces the fix if the requests of the calls show more than their answers.
+func (g *Campaign) adviseByStatements(f *diagnose.Failure, culprit diagnose.Culprit, found *finding) {
+	switch {
+	case found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result):
+		found.Fix = fixOfLiveClaim
+		found.NeedsRecipe = false
+	case culprit.Fix == diagnose.FixOfSameClaim && found.Lines != nil && !found.offersDesign:
+		found.Fix = culprit.Fix + " If your workers always stop in time, accept the risk:"
+	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst:
+	case culprit.Fix == diagnose.FixOfSameClaim && found.Fix == fixOfStaleCompletion:
+		found.Fix = culprit.Fix + orWithoutToken
+	case culprit.Fix != "" && found.Fix != fixOfConfusedKeys:
+		found.Fix = culprit.Fix
+	case found.Fix == "":
+		found.Fix = wording.CompareWith(g.pattern())
+		found.FixIsGeneral = true
+	}
 }
 
 // needsPart reports whether a control without the part passes. The shrinker may have lacked the time to try that.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/intime"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -141,19 +140,7 @@ func (g *Campaign) diagnoseViolation(ctx context.Context, b *sandbox.Sandbox, t 
 	f = g.traced(ctx, b, f)
 	found.failure, found.report = f, g.reportFailure(t, f)
 	culprit := g.addStatements(ctx, b, f, &found.report, replays.AllFailed())
-	switch {
-	case found.suspect == suspectNoClaim && diagnose.WroteClaim(f.Result):
-		found.Fix = fixOfLiveClaim
-		found.NeedsRecipe = false
-	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst:
-	case culprit.Fix == diagnose.FixOfSameClaim && found.Fix == fixOfStaleCompletion:
-		found.Fix = culprit.Fix + orWithoutToken
-	case culprit.Fix != "" && found.Fix != fixOfConfusedKeys:
-		found.Fix = culprit.Fix
-	case found.Fix == "":
-		found.Fix = wording.CompareWith(g.pattern())
-		found.FixIsGeneral = true
-	}
+	g.adviseByStatements(f, culprit, &found)
 	found.replays = replays
 	found.report.Replay = replays.String()
 	return found

@@ -177,7 +177,8 @@ func (q *inquiry) takeoverWithOldClaim() (Culprit, bool) {
 	at := slices.IndexFunc(q.earlier, func(o *history.Operation) bool {
 		return o.Granted() && o.ID != q.wrong.Claim && strings.HasSuffix(o.Answer.Token, storefuncs.SameClaim)
 	})
-	if q.reason.Invariant != model.StaleClaimRefused || at < 0 {
+	ignoresClaim := q.wrong.Kind == model.Complete || q.wrong.Kind == model.Release && q.history.Contract.ReleasesByKey
+	if q.reason.Invariant != model.StaleClaimRefused || ignoresClaim || at < 0 {
 		return Culprit{}, false
 	}
 	takeover := q.earlier[at]
