@@ -46,6 +46,9 @@ func (k Kind) Claims() bool { return k == Begin || k == BeginAs }
 // Completes reports whether a call of this kind only makes the message DONE.
 func (k Kind) Completes() bool { return k == Complete || k == CompleteClaim || k == CompleteResult }
 
+// MakesDone is [Kind.Completes], with or without an effect.
+func (k Kind) MakesDone() bool { return k.Completes() || k == CommitEffect }
+
 // Fenced reports whether a call of this kind presents a claim to the store.
 func (k Kind) Fenced() bool { return slices.Contains(fencedKinds(), k) }
 

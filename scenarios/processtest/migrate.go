@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -43,10 +42,12 @@ const (
 func (c Command) runToEnd(ctx context.Context) error {
 	name := strings.Join(c.Args, " ")
 	cannotStart := func(err error) error { return fmt.Errorf("the command %q cannot start: %w", name, err) }
-	cmd, err := c.prepare(ctx)
+	cmd, err := c.child().Cmd(ctx)
 	if err != nil {
 		return cannotStart(err)
 	}
+	cmd.WaitDelay = outputTimeout
+	cancelAsGroup(cmd)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
@@ -60,31 +61,6 @@ func (c Command) runToEnd(ctx context.Context) error {
 		return fmt.Errorf("the command %q did not end in time: %w. %s", name, ctx.Err(), excerpt(output.String()))
 	}
 	return fmt.Errorf("the command %q has failed: %w. %s", name, err, excerpt(output.String()))
-}
-
-func (c Command) prepare(ctx context.Context) (*exec.Cmd, error) {
-	if len(c.Args) == 0 {
-		return nil, errors.New("its Args are empty")
-	}
-	spec := c.child()
-	for i, variable := range spec.Env {
-		if strings.Index(variable, "=") < 1 {
-			return nil, fmt.Errorf("its Env[%d] is not NAME=value", i)
-		}
-	}
-	secrets.KnowEnvironment(spec.Env)
-	cmd := exec.CommandContext(ctx, spec.Args[0], spec.Args[1:]...)
-	cmd.Dir = spec.Dir
-	cmd.WaitDelay = outputTimeout
-	cmd.Env = []string{} // with nil, the command would inherit all variables
-	for _, name := range []string{"PATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} {
-		if value, isSet := os.LookupEnv(name); isSet {
-			cmd.Env = append(cmd.Env, name+"="+value)
-		}
-	}
-	cmd.Env = append(cmd.Env, spec.Env...)
-	cancelAsGroup(cmd)
-	return cmd, nil
 }
 
 // excerpt returns the last lines of the output. It masks secrets before it cuts, because a secret may have several lines.

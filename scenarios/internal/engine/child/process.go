@@ -27,8 +27,28 @@ type Command struct {
 	EndsBySIGTERM bool
 }
 
-// inherited are the only variables of the test that a process gets.
-func inherited() []string { return []string{"PATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} }
+// Cmd prepares the command. Of the test's variables, it inherits only a few.
+func (c Command) Cmd(ctx context.Context) (*exec.Cmd, error) {
+	if len(c.Args) == 0 {
+		return nil, errors.New("its Args are empty")
+	}
+	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
+	cmd.Dir = c.Dir
+	cmd.Env = []string{} // with nil, the command would inherit all variables
+	for _, name := range []string{"PATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} {
+		if value, isSet := os.LookupEnv(name); isSet {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
+	for i, variable := range c.Env {
+		if strings.Index(variable, "=") < 1 {
+			return nil, fmt.Errorf("its Env[%d] is not NAME=value", i)
+		}
+	}
+	cmd.Env = append(cmd.Env, c.Env...)
+	secrets.KnowEnvironment(c.Env)
+	return cmd, nil
+}
 
 const (
 	// shutdownTimeout is below the time that the executors give a program after its context has ended.
@@ -77,24 +97,10 @@ func (p *Process) start(c Command) (*exec.Cmd, error) {
 	if p.worker == nil {
 		return nil, errors.New("its context is not a worker's; pass the one that Database.Service or the loop has got")
 	}
-	if len(c.Args) == 0 {
-		return nil, errors.New("its Args are empty")
+	cmd, err := c.Cmd(context.Background())
+	if err != nil {
+		return nil, err
 	}
-	cmd := exec.Command(c.Args[0], c.Args[1:]...)
-	cmd.Dir = c.Dir
-	cmd.Env = []string{}
-	for _, name := range inherited() {
-		if value, isSet := os.LookupEnv(name); isSet {
-			cmd.Env = append(cmd.Env, name+"="+value)
-		}
-	}
-	for i, variable := range c.Env {
-		if strings.Index(variable, "=") < 1 {
-			return nil, fmt.Errorf("its Env[%d] is not NAME=value", i)
-		}
-	}
-	cmd.Env = append(cmd.Env, c.Env...)
-	secrets.KnowEnvironment(c.Env)
 	printed, err := p.output.open()
 	if err != nil {
 		return nil, err

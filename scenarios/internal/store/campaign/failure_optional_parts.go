@@ -43,7 +43,7 @@ func optionalParts(c model.Contract) []target.Optional {
 		return parts
 	}
 	return append(parts,
-		target.Optional{Name: "a late completion", In: afterLease(completes)},
+		target.Optional{Name: "a late completion", In: afterLease(model.Kind.MakesDone)},
 		target.Optional{Name: "a lease that ends", InAllChaos: true, In: afterLease(model.Kind.Keyed)},
 	)
 }
@@ -66,7 +66,7 @@ func hasSecondWorker(calls []*history.Operation) bool {
 // findsUnfinished reports whether the next call asks for the message before the worker of the claim has completed or released it.
 func findsUnfinished(claim, next *history.Operation, calls []*history.Operation) bool {
 	return next.Kind.Claims() && !slices.ContainsFunc(calls, func(end *history.Operation) bool {
-		endsClaim := (completes(end.Kind) || end.Kind == model.Release) && end.Answer.Outcome == model.OK
+		endsClaim := (end.Kind.MakesDone() || end.Kind == model.Release) && end.Answer.Outcome == model.OK
 		isBetween := claim.Return < end.Call && end.Return < next.Call
 		return endsClaim && end.Worker == claim.Worker && isBetween
 	})
@@ -94,21 +94,13 @@ func hasUnusualResult(o *history.Operation) bool {
 	return o.HasResult && (!strings.HasPrefix(o.Result, `{"claim"`) || len(o.Result) > maxUsualBytes)
 }
 
-func completes(k model.Kind) bool {
-	switch k {
-	case model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult:
-		return true
-	}
-	return false
-}
-
 func completesStaleClaim(calls []*history.Operation) bool {
 	return slices.ContainsFunc(calls, func(o *history.Operation) bool {
 		isSuccessor := func(next *history.Operation) bool {
 			isBetween := o.Claim < next.ID && next.ID < o.ID
 			return next.Granted() && isBetween && next.Return < o.Return
 		}
-		return completes(o.Kind) && o.Claim > 0 && slices.ContainsFunc(calls, isSuccessor)
+		return o.Kind.MakesDone() && o.Claim > 0 && slices.ContainsFunc(calls, isSuccessor)
 	})
 }
 
@@ -118,7 +110,7 @@ func afterLease(isRelevant func(model.Kind) bool) func([]*history.Operation) boo
 		leaseEnds := map[int]model.Instant{} // by worker
 		for _, o := range calls {
 			for worker, end := range leaseEnds {
-				if completes(o.Kind) && worker != o.Worker {
+				if o.Kind.MakesDone() && worker != o.Worker {
 					continue
 				}
 				if isRelevant(o.Kind) && returnedAt(o) >= end {
@@ -128,7 +120,7 @@ func afterLease(isRelevant func(model.Kind) bool) func([]*history.Operation) boo
 			switch {
 			case o.Granted(), o.Kind.Claims() && !o.Known():
 				leaseEnds[o.Worker] = calledAt(o).Add(o.Lease)
-			case completes(o.Kind) && o.Answer.Outcome == model.OK:
+			case o.Kind.MakesDone() && o.Answer.Outcome == model.OK:
 				delete(leaseEnds, o.Worker)
 			}
 		}

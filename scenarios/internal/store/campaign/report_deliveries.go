@@ -61,7 +61,7 @@ func confirmsDone(h *history.History, o *history.Operation) bool {
 	if h.Contract.ClaimIsMark {
 		return o.Granted()
 	}
-	return completes(o.Kind) && o.Known() && o.Answer.Outcome == model.OK
+	return o.Kind.MakesDone() && o.Known() && o.Answer.Outcome == model.OK
 }
 
 // firedFaults leaves out the runs of Prune, which a plan lists among its faults.

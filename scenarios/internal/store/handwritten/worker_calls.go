@@ -52,12 +52,8 @@ type view struct {
 	holder
 }
 
-func completes(k model.Kind) bool {
-	return slices.Contains([]model.Kind{model.Complete, model.CompleteClaim, model.CommitEffect, model.CompleteResult}, k)
-}
-
 // usesClaim reports whether a call acts on the worker's claim. That includes a completion by key, although it presents no claim.
-func usesClaim(k model.Kind) bool { return k.Fenced() || completes(k) }
+func usesClaim(k model.Kind) bool { return k.Fenced() || k.MakesDone() }
 
 // asks reports whether a call asks for the message: a claim, or the one call of an inbox or a consumer.
 func (v view) asks(k model.Kind) bool { return k.Claims() || k == v.store.OneCall }
@@ -86,14 +82,14 @@ func (v view) canCall(k model.Kind) bool {
 
 // isUsual picks one of the ways to claim, and one of the ways to complete. All other calls are usual, too.
 func (v view) isUsual(k model.Kind) bool {
-	if completes(k) {
+	if k.MakesDone() {
 		return k == (&planBuilder{Profile: *v.store}).finishing()
 	}
 	return k != model.BeginAs
 }
 
 // delivers is true of the calls with which a worker usually handles a message.
-func (v view) delivers(k model.Kind) bool { return v.isUsual(k) && (v.asks(k) || completes(k)) }
+func (v view) delivers(k model.Kind) bool { return v.isUsual(k) && (v.asks(k) || k.MakesDone()) }
 
 // changes reports whether a call changes the record. A store may take an old record for a forgotten one.
 func (v view) changes(k model.Kind) bool {
