@@ -245,8 +245,8 @@ func (w *wait) poll(ctx context.Context, limit time.Duration, endsBackOffs bool)
 		w.lookAfter(w.execution.StartWorkers(ctx, 1))
 		mayBeInBackOff := w.isLate() && w.LastActivity().After(agedAt)
 		if endsBackOffs && mayBeInBackOff && w.profile.ages() {
+			agedAt = time.Now() // a sweeper that sets its back-off during the ageing needs another one
 			w.age(ctx, firstBackOff, false)
-			agedAt = time.Now()
 		}
 	}
 }
