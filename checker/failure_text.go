@@ -268,7 +268,7 @@ func (p *printer) acceptLines(findings []NumberedFinding, isOfHandler bool) {
 
 	needsFix := func(f Finding) bool { return f.When != "" && f.Result != RowPartial && f.Lines == nil }
 	if numbers := numbersOf(findings, needsFix); numbers != "" && options != nil {
-		p.paragraph("", "The test cannot accept "+numbers+". Only a fix helps there.")
+		p.paragraph("", "These lines do not make "+numbers+" pass. Only a fix helps there.")
 	}
 	isRepeat := func(f Finding) bool { return needsFix(f) && f.Result == string(model.Doubled) }
 	if isOfHandler && numbersOf(findings, isRepeat) != "" {

@@ -95,7 +95,7 @@ func TestFailureHasEachFixAndOneRecipe(t *testing.T) {
 	text := reportOf(lostWhen(fault, "a.go:2", "Fail, and use a safe claim."), crashed).Explain()
 	for _, want := range []string{
 		"\n1) LOST when a worker crashes [NoLostEffect]\n", "\n2) LOST when the store fails [NoLostEffect]\n", "guilty\n", "Fix: Fail",
-		"LOST   see 2\n", "scenarios.Accept(x), // 1\n", "cannot accept 2", "A safe claim follows",
+		"LOST   see 2\n", "scenarios.Accept(x), // 1\n", "do not make 2 pass", "A safe claim follows",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("want %q once in:\n%s", want, text)

@@ -101,15 +101,7 @@ func adviseOnMissingSave(m *messagelog.Message, r messagelog.Repeat) (found Advi
 	case a.Has(deliverylog.StandsBefore) && a.isClean() && lacksSave:
 		return Shows("The endpoint was slow, and its response was not saved.").So("Start the timeout of the save after the endpoint has returned.").At(save), true
 	case isPlainDuplicate && (!isInMemory || hasOneServer(m.Facts.Log)):
-		remedy := "Save each 2xx, also one without a body, under a key that is the same for a duplicate. " +
-			"A response without WriteHeader has the status 200."
-		lookUp := first(a.Requests())
-		showsSameKey := lookUp.HasSameRequest(first(b.Requests())) && strings.Contains(lookUp.Request(), "<m")
-		if !showsSameKey {
-			remedy += " A retry has a new port in RemoteAddr; if your service overwrites that field, do so in the test, too."
-		}
-		return Shows("The first request has succeeded, and left no record that its duplicate found.").So(remedy).
-			At(messagelog.Last(a.Changes(0, messagelog.Never))), true
+		return adviseOnMissingRecord(a, b), true
 	case isInMemory && m.Facts.Crashes() != nil:
 		return Shows("The crash has erased the record.").So("Keep the records in a store that outlives the process."), true
 	case isPlainDuplicate && a.Worker != b.Worker && b.Events[0].Detail != deliverylog.InSameProcess:
@@ -123,4 +115,22 @@ func hasOneServer(l *deliverylog.Log) bool {
 	return slices.ContainsFunc(l.Events, func(e deliverylog.Event) bool {
 		return e.What == deliverylog.OfMiddleware && e.Detail == deliverylog.InSameProcess
 	})
+}
+
+// adviseOnMissingRecord is for a duplicate that has run, although the first request had succeeded without a fault.
+func adviseOnMissingRecord(original, duplicate trace) Advice {
+	const saveSuccess = "Save each 2xx, also one without a body. A response without WriteHeader has the status 200."
+	changes := original.Changes(0, messagelog.Never)
+	write := messagelog.Last(changes)
+	if isOnlyRelease := write.IsDeletion() && len(changes) == 2; isOnlyRelease {
+		return Shows("The first request has succeeded, and %s took the place of its save.", write.QuotedRequest()).So(saveSuccess).At(write)
+	}
+	found := Shows("The first request has succeeded, and left no record that its duplicate found.").So(saveSuccess).At(write)
+	lookUp := first(original.Requests())
+	showsSameKey := lookUp.HasSameRequest(first(duplicate.Requests())) && strings.Contains(lookUp.Request(), "<m")
+	if !showsSameKey {
+		found.Remedy += " Check that a duplicate has the same key. A retry has a new port in RemoteAddr; if your service overwrites " +
+			"that field, do so in the test, too."
+	}
+	return found
 }

@@ -62,9 +62,29 @@ func (j Relay) pollFor(rows []messagelog.Step) messagelog.Step {
 	return only(polls)
 }
 
-// onlyChangeOf returns the write with which the relays take these rows out of the outbox, if there is only one.
-func (j Relay) onlyChangeOf(rows []messagelog.Step) messagelog.Step {
-	return only(j.relayTrace().Where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(rows) }))
+// changesOf returns the writes of the relays to the table of these rows.
+func (j Relay) changesOf(rows []messagelog.Step) []messagelog.Step {
+	return j.relayTrace().Where(func(e *messagelog.Step) bool { return e.IsChange() && e.TouchesAny(rows) })
+}
+
+// surplusMark returns the write with which the relays have taken more rows out of the outbox than they have sent. After a crash, it
+// could be a claim.
+func (j Relay) surplusMark(rows []messagelog.Step) messagelog.Step {
+	sent, marked := 0, 0
+	for _, e := range j.Events {
+		if e.Has(deliverylog.WorkerCrashed) {
+			return messagelog.Step{}
+		}
+		sent += len(messagelog.Trace{Steps: j.steps()[e.Number]}.Where(is(deliverylog.PublishSent)))
+	}
+	marks := j.changesOf(rows)
+	for _, mark := range marks {
+		marked += mark.ChangedRows()
+	}
+	if marked <= sent {
+		return messagelog.Step{}
+	}
+	return only(marks)
 }
 
 // OnPhantom is for an event that was published, although its transaction never committed.
@@ -100,6 +120,7 @@ func (j Relay) OnOrder(e, later *messagelog.OutboxEvent) Advice {
 func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	crash, crashed := e.First(deliverylog.WorkerCrashed)
 	rows := j.outboxWrites(e)
+	mark := j.surplusMark(rows)
 	hasOutbox := slices.ContainsFunc(j.Events, func(other *messagelog.OutboxEvent) bool { return other.IsSentByRelay() || j.hasOutboxWrite(other) })
 	writersSend := slices.ContainsFunc(j.Events, (*messagelog.OutboxEvent).IsSentByWriter)
 	writerCrashed := crashed && crash.Worker == e.Writer
@@ -111,6 +132,9 @@ func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	case dead >= 0 && !e.Has(deliverylog.PublishSent):
 		return Shows("The earlier %s of the same key is a dead letter, and no process sent this one.", j.Events[dead]).
 			So("Let an event wait only for those that you still retry. If it waits on purpose, say so with the option InOrder.").At(j.pollFor(rows))
+	case isStep(mark) && !e.Has(deliverylog.PublishSent):
+		return Shows("No process sent the event, and %s changed more rows than the relay had sent.", mark.QuotedRequest()).
+			So("Mark or delete exactly the rows that you have sent, by their ids. A row with a lower id can commit later.").At(mark)
 	case e.IsPassed(j.Events):
 		return Shows("A later row became visible first and was published, and the relay never sent this one.").
 			So("A cursor on a sequence or a timestamp passes such a row. Mark each row, or read only below the oldest open transaction.").
@@ -126,10 +150,10 @@ func (j Relay) OnMissing(e *messagelog.OutboxEvent) Advice {
 	case e.Has(deliverylog.PublishRefused) && e.IsSentByRelay() && !crashed:
 		return Shows("The broker refused the event, and no later attempt delivered it.").
 			So("Retry without a limit, and take a row out of the outbox only after the broker has acknowledged its message. " +
-				"Tell the kit of a deliberate limit with DeadLetters.").At(j.onlyChangeOf(rows))
+				"Tell the kit of a deliberate limit with DeadLetters.").At(only(j.changesOf(rows)))
 	case relayCrashed && j.relayTrace().changedData():
 		return Shows("The relay crashed at the event, and no later attempt delivered it.").
-			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.").At(j.onlyChangeOf(rows))
+			So("Mark or delete a row only after the broker has acknowledged its message. Let a claim expire.").At(only(j.changesOf(rows)))
 	case e.Has(deliverylog.PublishSent):
 		return Shows("The event was sent, but the broker did not keep it.")
 	}

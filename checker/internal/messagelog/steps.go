@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
@@ -106,6 +108,14 @@ func (e *Step) HasFailed() bool {
 // IsNoOpWrite reports whether a request is an SQL write that has changed no row.
 func (e *Step) IsNoOpWrite() bool {
 	return e.IsRequest() && e.Table() != "" && e.FoundNothing()
+}
+
+// ChangedRows is the count in the reply to an UPDATE or a DELETE, and otherwise 0.
+func (e *Step) ChangedRows() (rows int) {
+	if isOneOf(e.Verb(), "UPDATE", "DELETE") {
+		rows, _ = strconv.Atoi(strings.TrimFunc(e.Reply(), func(r rune) bool { return !unicode.IsDigit(r) }))
+	}
+	return rows
 }
 
 // IsDeletion reports whether a request removes a row or a key.

@@ -58,7 +58,7 @@ func TestWrongRelays(t *testing.T) {
 		"RowAfterCommit":         {onKafka, outbox{rowAfterCommit, true}, "MISSING … Fix: Write the outbox row in the transaction"},
 		"Cursor":                 {onKafka, outbox{variant: cursor}, "LOST … A later row became visible first"},
 		"MarksFirst":             {onNATS, outbox{marksFirst, true}, "MISSING … only after the broker has acknowledged"},
-		"MarksAllUnsent":         {onKafka, outbox{variant: marksAllUnsent}, "MISSING … No process sent the event"},
+		"MarksAllUnsent":         {onKafka, outbox{variant: marksAllUnsent}, "MISSING … No process sent the event … exactly the rows that you have sent"},
 		"SkipsFailed":            {onKafka, outbox{skipsFailed, true}, "OUT OF ORDER … hold back the later events"},
 		"SkipLocked":             {onNATS, outbox{variant: skipLocked}, "OUT OF ORDER … one relay work at a time"},
 		"RoundRobin":             {onKafka, outbox{variant: roundRobin}, "OUT OF ORDER … different partitions"},

@@ -31,7 +31,7 @@ func (g *Campaign) advise(ctx context.Context, b *sandbox.Sandbox, f *diagnose.F
 	if found.part.In != nil && isSteady && g.needsPart(ctx, b, f, found.part) {
 		found.Needs = "Without " + found.part.Name + ", these steps pass."
 		if isOfUnusualKeys(found.part) && f.Judgement.Reason.Invariant != model.KeysIndependent {
-			found.Fix = fixOfConfusedKeys
+			found.Fix = g.fixOfKeys(f)
 			return
 		}
 	}
@@ -46,10 +46,10 @@ func (g *Campaign) adviseByStatements(f *diagnose.Failure, culprit diagnose.Culp
 		found.NeedsRecipe = false
 	case culprit.Fix == diagnose.FixOfSameClaim && found.Lines != nil && !found.offersDesign:
 		found.Fix = culprit.Fix + " If your workers always stop in time, accept the risk:"
-	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst:
+	case found.suspect == suspectNoClaim, found.Lines != nil, g.Config.StopsAtFirst, fixAfterFallback(f) != "":
 	case culprit.Fix == diagnose.FixOfSameClaim && found.Fix == fixOfStaleCompletion:
 		found.Fix = culprit.Fix + orWithoutToken
-	case culprit.Fix != "" && found.Fix != fixOfConfusedKeys:
+	case culprit.Fix != "" && !strings.HasSuffix(found.Fix, orOtherKeys):
 		found.Fix = culprit.Fix
 	case found.Fix == "":
 		found.Fix = wording.CompareWith(g.pattern())
@@ -97,7 +97,14 @@ const (
 	fixOfFullStore = "Let a full store evict only its oldest records, and give each message one place in that order. " +
 		"A release, an expiry and a duplicate must leave no second place behind."
 
-	fixOfConfusedKeys = `Use the whole key in each call, compare it byte by byte, and give each kind of record a prefix of its own.
+	fixOfSimilarKeys = "Compare keys byte by byte. In SQL, the key's column needs a binary collation that does not pad with spaces."
+
+	fixOfOtherConsumer = "Name the consumer in each call, also in those that change or delete a record."
+
+	fixOfConfusedKeys = "Keep these two keys apart: check whether a key is cut, converted, or joined to another part. " +
+		"Each kind of record needs a prefix of its own."
+
+	orOtherKeys = `
   If your keys never look like these, let a function return an error for them, and state that:
       Contract: scenarios.Contract{AcceptsKey: func(consumer, id string) error { … }}`
 
@@ -146,15 +153,23 @@ func (g *Campaign) fixOfCall(f *diagnose.Failure) string {
 	return ""
 }
 
-// fixOfKeys has its own advice for two consumers that share an id.
+// fixOfKeys depends on what tells the keys of the failure apart.
 func (g *Campaign) fixOfKeys(f *diagnose.Failure) string {
 	shown := shownOperations(f.Result.History, f.Judgement.Reason)
 	wrong := f.Result.History.Operations[f.Judgement.Reason.WrongOperation-1].Key
 	isOfOtherConsumer := func(o history.Operation) bool { return o.Key.ID == wrong.ID && o.Key.Consumer != wrong.Consumer }
-	if g.found.NeedsClaim && g.found.Observed.IgnoresConsumer && slices.ContainsFunc(shown, isOfOtherConsumer) {
+	isSimilar := func(o history.Operation) bool {
+		return o.Key.ID != wrong.ID && strings.EqualFold(strings.TrimSpace(o.Key.ID), strings.TrimSpace(wrong.ID))
+	}
+	switch {
+	case slices.ContainsFunc(shown, isSimilar):
+		return fixOfSimilarKeys + orOtherKeys
+	case !slices.ContainsFunc(shown, isOfOtherConsumer):
+		return fixOfConfusedKeys + orOtherKeys
+	case g.found.NeedsClaim && g.found.Observed.IgnoresConsumer:
 		return fixOfMissingConsumer
 	}
-	return fixOfConfusedKeys
+	return fixOfOtherConsumer + orOtherKeys
 }
 
 // pattern returns the place in the manual that has a right store of this kind.
@@ -168,6 +183,9 @@ func (g *Campaign) pattern() string {
 // fixOfInvariant is empty if several causes can have led to the violation.
 func (g *Campaign) fixOfInvariant(f *diagnose.Failure) string {
 	r := f.Judgement.Reason
+	if r.Invariant == model.RememberedInWindow && f.Result.History.Operations[r.WrongOperation-1].Kind == model.Prune {
+		return "Let Prune go by the time of a record's completion." + g.orPrecision()
+	}
 	switch r.Invariant {
 	case model.ExclusiveClaim, model.NoEarlySteal, model.DoneStaysDone, model.RememberedInWindow:
 		return g.fixOfSecondGrant(r.Invariant, shownOperations(f.Result.History, r))
