@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios"
 )
 

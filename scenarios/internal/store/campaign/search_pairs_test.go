@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -208,7 +209,8 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [committed]", ": commit"} {
-		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !strings.Contains(string(html), want+"</td>") {
+		inCell := regexp.MustCompile(regexp.QuoteMeta(want) + `( <span class="mute">\S+\.go:\d+</span>)?</td>`)
+		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !inCell.Match(html) {
 			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
 		}
 	}
