@@ -66,9 +66,12 @@ func claimOf[C any](claim any) C {
 	return c
 }
 
-func (s ByKey) functions() (*storefuncs.Functions, error) {
+func (s ByKey) functions() (*storefuncs.Functions, error) { return s.as(storefuncs.KindByKey) }
+
+// as is also for the kinds of store that have only some of the functions.
+func (s ByKey) as(kind storefuncs.Kind) (*storefuncs.Functions, error) {
 	f := &storefuncs.Functions{
-		Kind:          storefuncs.KindByKey,
+		Kind:          kind,
 		Begin:         withoutClaim(s.Begin),
 		CompleteByKey: withCall(s.Complete),
 		Prune:         s.Prune,
@@ -96,9 +99,8 @@ func setReleaseByKey(f *storefuncs.Functions, release func(context.Context, Call
 }
 
 func (s Inbox) functions() (*storefuncs.Functions, error) {
-	f := &storefuncs.Functions{
-		Kind:     storefuncs.KindInbox,
-		Begin:    withoutClaim(s.Once),
+	return ByKey{
+		Begin:    s.Once,
 		Prune:    s.Prune,
 		Close:    s.Close,
 		ErrDone:  s.ErrDone,
@@ -106,14 +108,13 @@ func (s Inbox) functions() (*storefuncs.Functions, error) {
 		Cap:      s.Cap,
 		Contract: s.Contract,
 		Forever:  s.Forever,
-	}
-	return f, f.Validate()
+	}.as(storefuncs.KindInbox)
 }
 
 func (s Marker) functions() (*storefuncs.Functions, error) {
-	f := &storefuncs.Functions{
-		Kind:     storefuncs.KindMarker,
-		Begin:    withoutClaim(s.Mark),
+	return ByKey{
+		Begin:    s.Mark,
+		Release:  s.Release,
 		Prune:    s.Prune,
 		Close:    s.Close,
 		ErrDone:  s.ErrDone,
@@ -121,11 +122,7 @@ func (s Marker) functions() (*storefuncs.Functions, error) {
 		Cap:      s.Cap,
 		Contract: s.Contract,
 		Forever:  s.Forever,
-	}
-	if s.Release != nil {
-		setReleaseByKey(f, s.Release)
-	}
-	return f, f.Validate()
+	}.as(storefuncs.KindMarker)
 }
 
 func withCall(do func(context.Context, Call) error) func(context.Context, storefuncs.Call) error {

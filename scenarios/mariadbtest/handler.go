@@ -34,7 +34,6 @@ import (
 	"database/sql"
 	"io/fs"
 	"testing"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -120,9 +119,6 @@ func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema s
 			config, err = addParameters(alive, config)
 			if err != nil {
 				return db, err
-			}
-			if location, isStated := alive.Value(locationKey{}).(*time.Location); isStated {
-				config.Loc = location
 			}
 			return connect[DB](alive, config)
 		},

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -20,19 +20,8 @@ import (
 //
 //	mariadbtest.WithLocation(db.TimeZone("Asia/Tokyo"), "Asia/Tokyo")
 func WithLocation[DB *sql.DB | string](db scenarios.Database[DB], name string) scenarios.Database[DB] {
-	connect := db.Connect
-	db.Connect = func(alive context.Context, namespace string, addrs []string) (opened DB, err error) {
-		location, err := time.LoadLocation(name)
-		if err != nil {
-			return opened, fmt.Errorf(`mariadbtest: WithLocation takes a name such as "Asia/Tokyo": %w`, err)
-		}
-		return connect(context.WithValue(alive, locationKey{}, location), namespace, addrs)
-	}
-	return db
+	return WithParameters(db, "loc="+url.QueryEscape(name))
 }
-
-// locationKey is for the context of one Connect, because the copies of a Database share that function.
-type locationKey struct{}
 
 // zoneSetter returns nil for an address, which has no parameters.
 func zoneSetter[DB any](d *databases) func(ctx context.Context, name, offset string) error {

@@ -1,7 +1,6 @@
 package handlertest
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 )
 
@@ -32,20 +30,6 @@ func withDeadlines(app http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		app.ServeHTTP(deadlineWriter{w.(recordingWriter)}, r)
 	})
-}
-
-// sendFirst is for the first request of a test. A test may rely on the type of httptest's recorder, so only a middleware that does
-// not work with it gets a writer with deadlines.
-func (s *httpServer) sendFirst(ctx context.Context, d *delivery, m adapters.Message, key string) *exchange {
-	plain := s.send(ctx, d, m, key)
-	if plain.hasRun.Load() || plain.response.isSuccess() {
-		return plain
-	}
-	d.execution.suite.http.needsDeadlines.Store(true)
-	if again := s.send(ctx, d, m, key); again.hasRun.Load() {
-		return again
-	}
-	return plain
 }
 
 // contentTypeOf sniffs a missing type. net/http does that after WriteHeader, too, but httptest's recorder does not.

@@ -68,14 +68,11 @@ func (s *httpServer) deliver(ctx context.Context, m adapters.Message) error {
 		return errors.New("scenarios.Middleware needs the test of a handler, and the context that the kit passes to it")
 	}
 	design := &d.execution.suite.http
-	send := s.send
-	if isFirst := !design.isMiddleware.Swap(true); isFirst {
-		send = s.sendFirst
-	}
+	design.isMiddleware.Store(true)
 	keys := d.keys()
 	for {
 		key := keys.current()
-		e := send(ctx, d, m, key)
+		e := s.send(ctx, d, m, key)
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("no response before it gave up")
@@ -108,11 +105,7 @@ func (s *httpServer) send(ctx context.Context, d *delivery, m adapters.Message, 
 
 	d.status.firstWrite.Store(nil)
 	d.meet()
-	app := s.app
-	if d.execution.suite.http.needsDeadlines.Load() {
-		app = withDeadlines(app)
-	}
-	recorder := Serve(app, r)
+	recorder := Serve(withDeadlines(s.app), r)
 	e.requestsAtResponse = e.requestsAfterWork()
 	cancel() // as net/http does
 	e.response = responseOf(recorder, key)

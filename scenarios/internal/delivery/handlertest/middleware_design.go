@@ -22,10 +22,9 @@ import (
 
 // httpDesign is what the kit has learned of a middleware. The zero value is how the client begins.
 type httpDesign struct {
-	isMiddleware   atomic.Bool
-	needsDeadlines atomic.Bool // see [httpServer.sendFirst]
-	keepsContext   bool        // the endpoint gets the context of the request
-	keeps          keptSuccess
+	isMiddleware atomic.Bool
+	keepsContext bool // the endpoint gets the context of the request
+	keeps        keptSuccess
 	duplicateTraits
 	lateSave      lateSave
 	finalFailures []response // the failures of the endpoint that it replays

@@ -10,19 +10,19 @@ import (
 	"github.com/effectonce/effectonce/model"
 )
 
-// storeKind is the name of the struct that a test has filled in. Errors quote it.
-type storeKind string
+// Kind is the name of the struct that a test has filled in. Errors quote it.
+type Kind string
 
 const (
-	KindByClaim storeKind = "ByClaim"
-	KindByKey   storeKind = "ByKey"
-	KindInbox   storeKind = "Inbox"
-	KindMarker  storeKind = "Marker"
+	KindByClaim Kind = "ByClaim"
+	KindByKey   Kind = "ByKey"
+	KindInbox   Kind = "Inbox"
+	KindMarker  Kind = "Marker"
 )
 
 // Functions is any adapters.Store in one shape. A claim is a C of adapters.ByClaim.
 type Functions struct {
-	Kind storeKind
+	Kind Kind
 
 	Begin         func(context.Context, Call) (claim any, granted bool, err error) // or Once, or Mark
 	Complete      func(ctx context.Context, c Call, claim any) error
