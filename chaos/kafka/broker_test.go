@@ -23,7 +23,7 @@ func TestPublishedRecordsAreRead(t *testing.T) {
 		t.Fatalf("a new topic has %v, %v", records, err)
 	}
 	for _, value := range []string{"a", "b"} {
-		if _, err := b.Publish(ctx, topic, 1, []byte("key"), []byte(value)); err != nil {
+		if _, err := b.PublishRecord(ctx, &kgo.Record{Topic: topic, Partition: 1, Key: []byte("key"), Value: []byte(value)}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -44,7 +44,7 @@ func withMessages(t *testing.T, messages int) *Broker {
 func publish(t *testing.T, b *Broker, from, to int) {
 	t.Helper()
 	for i := from; i < to; i++ {
-		offset, err := b.Publish(limited(t), topic, 0, nil, fmt.Appendf(nil, "m%d", i))
+		offset, err := b.PublishRecord(limited(t), &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "m%d", i)})
 		if err != nil || offset != int64(i) {
 			t.Fatalf("m%d was published at offset %d: %v", i, offset, err)
 		}

@@ -30,12 +30,7 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, partitions int) e
 	return nil
 }
 
-// Publish writes one message and returns its offset.
-func (b *Broker) Publish(ctx context.Context, topic string, partition int32, key, value []byte) (int64, error) {
-	return b.PublishRecord(ctx, &kgo.Record{Topic: topic, Partition: partition, Key: key, Value: value})
-}
-
-// PublishRecord is Publish for a message with headers.
+// PublishRecord writes one message and returns its offset.
 func (b *Broker) PublishRecord(ctx context.Context, r *kgo.Record) (int64, error) {
 	written, err := b.client.ProduceSync(ctx, r).First()
 	if err != nil {

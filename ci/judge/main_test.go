@@ -64,18 +64,25 @@ func TestExampleOfPageIsJudged(t *testing.T) {
 
 func TestPageShowsEachKind(t *testing.T) {
 	_, blocks := page(t)
-	h := history.History{Epoch: model.InstantOf(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))}
+	empty := history.History{Epoch: model.InstantOf(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))}
+	claim, _, _ := strings.Cut(blocks[1], "\n") // other lines present it
+	head := strings.TrimSuffix(empty.Print(), "end 0\n") + "op 1 w1/1 " + claim + "\n"
 	shown := map[model.Kind]bool{}
 	for line := range strings.Lines(blocks[1]) {
-		o, err := h.ParseOperation("op 1 w1/1 " + strings.TrimSuffix(line, "\n"))
+		caller := "w1/1 "
+		if strings.HasPrefix(line, "server-crash") {
+			caller = "w0/0 "
+		}
+		text := head + "op 2 " + caller + strings.Replace(line, "call=1 return=2", "call=3 return=4", 1) + "end 2\n"
+		h, err := history.Parse(text)
 		if err != nil {
 			t.Errorf("%s: %v", line, err)
 			continue
 		}
-		if again := h.PrintOperation(&o); again != "op 1 w1/1 "+strings.TrimSuffix(line, "\n") {
-			t.Errorf("%sprints as\n%s", line, again)
+		if again := h.Print(); again != text {
+			t.Errorf("%sprints as\n%s", text, again)
 		}
-		shown[o.Kind] = true
+		shown[h.Operations[1].Kind] = true
 	}
 	for _, i := range model.Invariants() {
 		for _, k := range i.Kinds {

@@ -9,21 +9,6 @@ import (
 	"github.com/effectonce/effectonce/model/internal/lineparser"
 )
 
-// ParseOperation reads one line that [History.PrintOperation] wrote. Its instants are offsets from this history's
-// epoch.
-func (h *History) ParseOperation(line string) (Operation, error) {
-	p := parser{h: &History{Epoch: h.Epoch}}
-	rest, is := strings.CutPrefix(lineWithNewNames(line), "op ")
-	if !is {
-		return Operation{}, fmt.Errorf("model: operation: %q does not begin with \"op\"", line)
-	}
-	p.Rest = rest
-	if err := p.operation(); err != nil {
-		return Operation{}, fmt.Errorf("model: operation: %w", err)
-	}
-	return p.h.Operations[0], nil
-}
-
 func (p *parser) operation() error {
 	var o Operation
 	if err := p.Word(lineparser.Integer(&o.ID)); err != nil {

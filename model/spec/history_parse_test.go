@@ -152,9 +152,6 @@ end 3
 	if got := h.Print(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if o, err := h.ParseOperation(`op 1 w1/1 complete "orders" "m" now=5s call=1 -> pending late`); err != nil || !o.Hung {
-		t.Errorf("an old operation line: hung %v, %v", o.Hung, err)
-	}
 }
 
 func TestOldFaultNamesAreTranslated(t *testing.T) {

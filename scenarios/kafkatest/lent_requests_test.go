@@ -33,7 +33,7 @@ func borrow(t *testing.T, cluster []string) guest {
 	b, _, err := kafka.Borrow(ctx, cluster)
 	testharness.Must(t, err)
 	testharness.Must(t, b.CreateTopic(ctx, "orders", 1))
-	_, err = b.Publish(ctx, "orders", 0, nil, []byte("own"))
+	_, err = b.PublishRecord(ctx, &kgo.Record{Topic: "orders", Value: []byte("own")})
 	testharness.Must(t, err)
 	c, err := b.Connect(kafka.Options{})
 	testharness.Must(t, err)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/redis/go-redis/v9"
@@ -63,24 +62,6 @@ func start(ctx context.Context, o server.Options, password string) (*server.Serv
 	if err := p.StartOnFreePort(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("backend: redis: start: %w", err), p.Close())
 	}
-	kept := "no persistence: a restart loses all data"
-	if keepsData(settings) {
-		kept = "writes its data to disk"
-	}
 	url := redisURL(server.Loopback(p.Port), p.Password)
-	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s, %s%s)", p.Version, p.Port, bin, kept, server.FormatSettings(settings)), starveRedis(url)), nil
-}
-
-// keepsData reports whether a Redis with these settings writes any data to disk.
-func keepsData(settings []server.Setting) bool {
-	appends, saves := true, false
-	for _, s := range settings {
-		switch strings.ToLower(s.Name) {
-		case "appendonly":
-			appends = strings.EqualFold(s.Value, "yes")
-		case "save":
-			saves = s.Value != ""
-		}
-	}
-	return appends || saves
+	return p.Server(url, fmt.Sprintf("%s, a private process on 127.0.0.1:%d (%s%s)", p.Version, p.Port, bin, server.FormatSettings(settings)), starveRedis(url)), nil
 }

@@ -1,6 +1,7 @@
 package tablegrowth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,14 +73,7 @@ func refused(op string, why error) error {
 type tableName struct{ schema, table string }
 
 func tableNameOf(o postgres.Options) tableName {
-	p := tableName{o.Schema, o.Table}
-	if p.schema == "" {
-		p.schema = postgres.DefaultSchema
-	}
-	if p.table == "" {
-		p.table = postgres.DefaultTable
-	}
-	return p
+	return tableName{cmp.Or(o.Schema, postgres.DefaultSchema), cmp.Or(o.Table, postgres.DefaultTable)}
 }
 
 // quoted returns the qualified name of the table, or of an object named after it with a suffix.
