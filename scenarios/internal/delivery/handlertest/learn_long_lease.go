@@ -11,6 +11,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/activity"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/goroutines"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -135,6 +136,7 @@ func (s *suite) watchWorker(ctx context.Context, m mode, limit time.Duration) er
 			}
 		}
 		defer activity.Of(ctx).Wait("a worker renews its claim")()
+		stall := owner.Stop()
 		x.Poll(ctx, func(w *timeout.Stopwatch) bool { return owner.HasBackground() || owner.IsOver() || w.Total > limit })
 		if !owner.HasBackground() {
 			return nil
@@ -143,10 +145,18 @@ func (s *suite) watchWorker(ctx context.Context, m mode, limit time.Duration) er
 			if keepsClaim, err := x.keepsClaimFor(ctx, s.times.minLease*22/25); !keepsClaim || err != nil {
 				return err
 			}
+		} else if x.leavesSoon(ctx, owner, stall) {
+			return nil
 		}
 		s.Config.SayQuestion(s.Name, s.askAboutHeartbeat("a worker renews its claim during the work"))
 		return nil
 	})
+}
+
+// leavesSoon reports whether a worker gives up its stalled request. It may send its release before the proxy has seen that.
+func (x *execution) leavesSoon(ctx context.Context, d *delivery, stall *instance.Stop) bool {
+	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return d.Stop() != stall || w.Total > timeout.Grace })
+	return d.Stop() != stall
 }
 
 // keepsClaimFor ages the data, and reports whether a rival then stays away from the effect.
