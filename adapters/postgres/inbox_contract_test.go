@@ -66,7 +66,7 @@ func TestRandomInboxCallsFollowTheContract(t *testing.T) {
 			}
 			var next []spec.KeyState
 			for _, s := range possible {
-				next = append(next, spec.Step(recorded.Contract, s, e)...)
+				next = spec.NewRules(recorded.Contract).Step(next, s, &e)
 			}
 			if len(next) == 0 {
 				t.Fatalf("step %d of seed %d: %s returned %+v, which the contract forbids in each of the states %v", e.ID, seed, e.Kind, e.Answer, possible)

@@ -99,7 +99,7 @@ func findingsOf(judge *stores.Judge, h *history.History) findings {
 	f.Explained = f.Report.Explain()
 	f.Records = judge.FollowRecords(h)
 	for _, e := range spec.EventsOf(h) {
-		f.FirstSteps = append(f.FirstSteps, spec.Step(h.Contract, spec.KeyState{}, e))
+		f.FirstSteps = append(f.FirstSteps, spec.NewRules(h.Contract).Step(nil, spec.KeyState{}, &e))
 	}
 	if f.Judgement.Reason != nil {
 		f.MissingFacts = judge.MissingFacts(h, f.Judgement.Reason)

@@ -44,16 +44,11 @@ func bitOf(id model.InvariantID) uint32 {
 	return 1 << i
 }
 
-// Step returns every state that the record may be in after an operation that took effect in state s. If the result
-// is empty, the contract forbids the answer. If the outcome is unknown, the result includes the case that nothing
+// Step appends every state that the record may be in after an operation that took effect in state s. If there is
+// none, the contract forbids the answer. If the outcome is unknown, the result includes the case that nothing
 // happened, unless the proxy saw the call succeed. Step has no side effects.
 //
 // A Prune concerns one key here: an old DONE record is removed, any other record stays.
-func Step(c model.Contract, s KeyState, e Event) []KeyState {
-	return NewRules(c).Step(nil, s, &e)
-}
-
-// Step does the same as the function [Step] and appends to dst. Use it for many calls.
 func (r *Rules) Step(dst []KeyState, s KeyState, e *Event) []KeyState {
 	if e.Under != nil {
 		r = e.Under

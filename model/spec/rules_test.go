@@ -197,7 +197,8 @@ func TestStepChangesNoInput(t *testing.T) {
 	h := newHistory(model.Contract{}, calls(begin(0).claimed(1)))
 	e := spec.EventsOf(h)[0]
 	s := spec.KeyState{}
-	first, second := spec.Step(h.Contract, s, e), spec.Step(h.Contract, s, e)
+	rules := spec.NewRules(h.Contract)
+	first, second := rules.Step(nil, s, &e), rules.Step(nil, s, &e)
 	if len(first) != 1 || len(second) != 1 || first[0] != second[0] || s != (spec.KeyState{}) {
 		t.Errorf("Step changed its input or is not deterministic: %v, %v", first, second)
 	}
