@@ -56,7 +56,8 @@ func (l *link) answer(q *request) ([]byte, error) {
 }
 
 // versions answers which requests the broker understands. It leaves out what the proxy cannot read: versions that are newer
-// than its own, and the newer protocols for groups, whose members it does not know.
+// than its own, and the newer protocols for groups, whose members it does not know. Like a broker with default settings, it takes
+// no metrics: each of a test's many clients would allocate a compressor for them.
 func (l *link) versions(q *request) ([]byte, error) {
 	reply, err := l.forward(q)
 	if err != nil {
@@ -73,7 +74,8 @@ func (l *link) versions(q *request) ([]byte, error) {
 	response := decoded.(*kmsg.ApiVersionsResponse)
 	offered := response.ApiKeys[:0]
 	for _, key := range response.ApiKeys {
-		if known := kmsg.RequestForKey(key.ApiKey); known != nil && !withoutJoin(kmsg.Key(key.ApiKey)) {
+		isOfMetrics := key.ApiKey == kmsg.GetTelemetrySubscriptions.Int16() || key.ApiKey == kmsg.PushTelemetry.Int16()
+		if known := kmsg.RequestForKey(key.ApiKey); known != nil && !withoutJoin(kmsg.Key(key.ApiKey)) && !isOfMetrics {
 			key.MaxVersion = min(key.MaxVersion, known.MaxVersion())
 			offered = append(offered, key)
 		}

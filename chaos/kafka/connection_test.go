@@ -342,3 +342,17 @@ func TestKernelForgetsClosedConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionOffersNoMetrics(t *testing.T) {
+	client := newClient(t, connect(t, withMessages(t, 0), Options{}))
+	response, err := kmsg.NewPtrApiVersionsRequest().RequestWith(limited(t), client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	offered := kversion.FromApiVersionsResponse(response)
+	for key, want := range map[kmsg.Key]bool{kmsg.Fetch: true, kmsg.GetTelemetrySubscriptions: false, kmsg.PushTelemetry: false} {
+		if offered.HasKey(key.Int16()) != want {
+			t.Errorf("%s is offered: %v, want %v", key.Name(), !want, want)
+		}
+	}
+}
