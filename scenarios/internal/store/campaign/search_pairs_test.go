@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -208,11 +207,13 @@ func TestHeldRequestShowsStatements(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [committed]", ": commit"} {
-		inCell := regexp.MustCompile(regexp.QuoteMeta(want) + `( <span class="mute">\S+\.go:\d+</span>)?</td>`)
-		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !inCell.Match(html) {
+	for _, want := range []string{"for update → 1 row", "(waits for a lock)", "→ UPDATE 1 [committed]"} {
+		if !strings.Contains(testharness.Unwrapped(r.Explain()), want) || !strings.Contains(string(html), want+"</td>") {
 			t.Errorf("want %q in the text and on the page:\n%s", want, r.Explain())
 		}
+	}
+	if !strings.Contains(r.Explain(), ": commit\n") || !strings.Contains(string(html), ": commit → COMMIT</td>") {
+		t.Errorf("want a commit in the text, and with its reply on the page:\n%s", r.Explain())
 	}
 	if !strings.Contains(testharness.Unwrapped(r.Explain()), "#2 and #3 were interleaved") {
 		t.Errorf("want both calls named:\n%s", r.Explain())
