@@ -13,7 +13,7 @@ permissions:
 jobs:
   part:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60 # the script ends itself after 50
+    timeout-minutes: 90 # the script ends itself after 80
     strategy:
       fail-fast: false
       matrix:

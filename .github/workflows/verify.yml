@@ -57,7 +57,7 @@ jobs:
 
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60 # the script ends itself after 50
+    timeout-minutes: 90 # the script ends itself after 80
     steps:
       - uses: actions/checkout@v7
         with:
