@@ -25,7 +25,12 @@ func TestDefaultImagesNameTheSeriesOfTheLocalOne(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if image := servers.DefaultImage(name); !strings.HasPrefix(s.version, strings.Replace(image, ":", " ", 1)+".") {
+			image := servers.DefaultImage(name)
+			series := strings.Replace(image, ":", " ", 1)
+			if name == servers.NameRedis { // Debian has only 8.0, so the major version has to do
+				series, _, _ = strings.Cut(series, ".")
+			}
+			if !strings.HasPrefix(s.version, series+".") {
 				t.Errorf("the local image has %s, and users get %s", s.version, image)
 			}
 			if err := s.kill(ctx); err != nil {
