@@ -32,7 +32,7 @@ func TestPassNamesTheFaultsOfItsScenes(t *testing.T) {
 	})
 	for scenes, want := range map[string]string{
 		".":          "the store fails once lost requests, lost replies, server errors, timeouts, outages",
-		"^the reply": "a worker crashes not tried this run did not get to it the store fails partial ",
+		"^the reply": "a worker crashes not tried this run did not get to it the store fails partly tried ",
 	} {
 		r, err := scenarios.Explore(t.Context(), h, testharness.OnlyScenes(scenes))
 		if summary := testharness.Unwrapped(report.Summary(&r)); err != nil || !strings.Contains(summary, want) {
