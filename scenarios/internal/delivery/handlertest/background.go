@@ -118,6 +118,7 @@ func (s *suite) play(ctx context.Context, scene playscenes.Scene, m mode) (*play
 }
 
 // playUnlessItWaits follows [playscenes.Scene.OnWait]. A crash of the server has to wait, too, while plans run in the background.
+// A scene with such a crash also waits if the later plans need several lanes, because it closes them.
 func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m mode) (*playscenes.Outcome, error) {
 	hasBegun := s.isInBackground(scene, faithfully())
 	if scene.OnWait == playscenes.WaitsInPlace {
@@ -127,8 +128,8 @@ func (s *suite) playUnlessItWaits(ctx context.Context, scene playscenes.Scene, m
 		return s.play(ctx, scene, m)
 	}
 	waiting := &playscenes.Outcome{Scene: scene, IsWaiting: true, IsDropped: scene.OnWait == playscenes.IsDropped}
-	wouldHitOthers := rig.CrashesServer(scene.Plan) && len(s.RunningInBackground()) > 0
-	if hasBegun || wouldHitOthers {
+	wouldHitOthers := len(s.RunningInBackground()) > 0 || (!scene.Random && s.lanesOfJobs() > 1)
+	if hasBegun || (wouldHitOthers && rig.CrashesServer(scene.Plan)) {
 		return waiting, nil
 	}
 

@@ -63,7 +63,7 @@ func (x *execution) deliver(ctx context.Context, steps []plan.Step, why string) 
 	if err != nil {
 		return nil, err
 	}
-	x.jobs.NoteDelivery()
+	x.jobs.NoteDelivery(steps[len(steps)-1].Key)
 	d := &delivery{execution: x, step: steps[0], consumer: c, names: rig.RequestNames{}}
 	var messages []adapters.Message
 	for _, s := range steps {

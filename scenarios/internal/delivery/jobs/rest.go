@@ -132,7 +132,7 @@ func (t *Tracker) isMidway() bool {
 	if perJob == 0 || t.profile.hasEvents() {
 		return false
 	}
-	return passed < perJob*len(t.messages.All) && passed%perJob > 0
+	return passed < perJob*t.highestMessage && passed%perJob > 0
 }
 
 func (w *Worker) mayBeBusy() bool {

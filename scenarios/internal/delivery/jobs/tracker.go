@@ -41,6 +41,7 @@ type Tracker struct {
 	ownersMaySend       kindFilter // although they are frozen
 
 	// Only the goroutine of the plan uses the rest.
+	highestMessage   int  // that a delivery has had
 	mayNeedSweep     bool // time has passed since the workers were last at rest
 	skipsSweeper     bool // no worker starts after the present pause; see [Tracker.Sweep]
 	isInClockStep    bool // the plan has asked for the present pause
@@ -68,8 +69,9 @@ func (t *Tracker) BreaksClaim() bool { return t.breaksClaim }
 func (t *Tracker) HasKeptWorker() bool { return t.hasKeptWorker }
 
 // NoteDelivery is for a delivery that is about to begin.
-func (t *Tracker) NoteDelivery() {
+func (t *Tracker) NoteDelivery(message int) {
 	t.closeJobsInLog()
+	t.highestMessage = max(t.highestMessage, message)
 	t.areDone = false
 }
 
