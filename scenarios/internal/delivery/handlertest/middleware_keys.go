@@ -150,18 +150,10 @@ func (s *suite) learnReuses(ctx context.Context) error {
 	}
 	var sentences []string
 	for _, result := range results {
-		sentences = append(sentences, fmt.Sprintf("another %s %s", eitherOf(parts[result]), result))
+		sentences = append(sentences, fmt.Sprintf("another %s %s", playscenes.List(parts[result], "or"), result))
 	}
 	s.Observe(s.Note(note.Choice, "under one key, "+strings.Join(sentences, "; ")))
 	return nil
-}
-
-func eitherOf(parts []string) string {
-	last := len(parts) - 1
-	if last == 0 {
-		return parts[0]
-	}
-	return strings.Join(parts[:last], ", ") + " or " + parts[last]
 }
 
 // tryReusedKey returns what has become of the other request.

@@ -24,12 +24,15 @@ func TitleOf(l *deliverylog.Log) string {
 }
 
 // JoinTitle joins parts such as "a worker crashed". It returns "" if there are none.
-func JoinTitle(parts []string) string {
+func JoinTitle(parts []string) string { return List(parts, "and") }
+
+// List writes parts as in "a, b or c".
+func List(parts []string, conjunction string) string {
 	last := len(parts) - 1
 	if last <= 0 {
 		return strings.Join(parts, "")
 	}
-	return strings.Join(parts[:last], ", ") + " and " + parts[last]
+	return strings.Join(parts[:last], ", ") + " " + conjunction + " " + parts[last]
 }
 
 func wordsOfFaults() map[deliverylog.Step]string {

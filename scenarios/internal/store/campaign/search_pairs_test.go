@@ -86,7 +86,7 @@ func TestSearchFindsEachRace(t *testing.T) {
 			}
 			t.Run(string(flaw), func(t *testing.T) {
 				for seed := range *seeds {
-					r := searchAlone(t, store(flaw), config.Config{Seed: seed, Budget: untilFound})
+					r := searchAlone(t, store(flaw), config.Config{Seed: seed, Budget: untilFound, ShrinkLimit: briefly})
 					if r.Verdict != checker.Violated || r.Reasons[0].Invariant != want || r.Replay != "5 of 5" || len(r.Reasons[0].Statements) == 0 {
 						t.Errorf("want %s with statements, again in every run (%s)\n%s%s", want, r.Replay, r.Explain(), r.Plan)
 					}
