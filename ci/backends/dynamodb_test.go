@@ -84,7 +84,6 @@ func dynamoDBWith(f flaw) func(addr string) scenarios.Store {
 }
 
 func TestRightDynamoDBStore(t *testing.T) {
-	needsLongLevel(t)
 	r := wantComplete(t, scenarios.OnServer(startDynamoDB(t), dynamoDBWith(none)), acceptsBareRefusal)
 	if len(r.Toxics) == 0 || len(r.Scope.OfServer) > 0 {
 		t.Errorf("want toxics and no fault of the server, got %v and %v", r.Toxics, r.Scope.OfServer)

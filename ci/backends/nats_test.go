@@ -52,7 +52,6 @@ func marksOnNATS(f flaw) func(addr string) scenarios.Store {
 }
 
 func TestClientThatWaitsAfterCut(t *testing.T) {
-	needsLongLevel(t)
 	atMostOnce := scenarios.Accept(scenarios.CrashBlocksMessage, "a message may be lost")
 	r := explore(t, scenarios.OnServer(startNATS(t), marksOnNATS(none)), atMostOnce, scenarios.Budget(10*time.Second))
 	saysWhy := strings.Contains(strings.Join(r.Doubts, "\n"), "waited for its context")

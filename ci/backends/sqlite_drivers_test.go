@@ -53,7 +53,6 @@ func inboxByScript(begin, commit string) func(*sql.DB) scenarios.Store {
 }
 
 func TestScriptCommitsEachStatement(t *testing.T) {
-	needsLongLevel(t)
 	for _, s := range []setting{mattn(), modernc()} {
 		wantOfWrittenPlans(t, s.store(t, inboxSchema, inboxByScript("", "")), checker.Violated)
 		wantOfWrittenPlans(t, s.oneProcess(t, inboxSchema, inboxByScript("", "")), checker.Violated)
@@ -77,7 +76,6 @@ func unmarksAfterCancel(db *sql.DB) scenarios.Store {
 }
 
 func TestCommitReturnsErrorOfContext(t *testing.T) {
-	needsLongLevel(t)
 	wantOfWrittenPlans(t, mattn().oneProcess(t, inboxSchema, unmarksAfterCancel), checker.Pass)
 	wantOfWrittenPlans(t, modernc().oneProcess(t, inboxSchema, inboxByScript("BEGIN; ", "; COMMIT")), checker.Pass)
 	wantOfWrittenPlans(t, modernc().oneProcess(t, inboxSchema, unmarksAfterCancel), checker.Violated)
@@ -87,7 +85,6 @@ func TestCommitReturnsErrorOfContext(t *testing.T) {
 func immediate() setting { return setting{"immediate", "sqlite3", mattn().dsn + "&_txlock=immediate"} }
 
 func TestPassCountsRefusedUpgrades(t *testing.T) {
-	needsLongLevel(t)
 	line := regexp.MustCompile(`_txlock=immediate.*: \d+`)
 	for s, want := range map[setting]bool{mattn(): true, immediate(): false} {
 		r := wantComplete(t, s.store(t, "", inboxOnGORM))
@@ -98,7 +95,6 @@ func TestPassCountsRefusedUpgrades(t *testing.T) {
 }
 
 func TestImmediateTransactionIsBusyOnlyAtBegin(t *testing.T) {
-	needsLongLevel(t)
 	var atBegin, later atomic.Int64
 	fails := func(busy *atomic.Int64, err error) bool {
 		if err != nil && strings.Contains(err.Error(), "database is locked") {

@@ -17,7 +17,6 @@ const (
 
 // In a deferred transaction, the first write can find the file locked, fail alone, or end the transaction.
 func TestFullDiskAtFirstWrite(t *testing.T) {
-	needsLongLevel(t)
 	file := mattn().database(t, `CREATE TABLE inbox (id TEXT PRIMARY KEY); CREATE TABLE audit (id TEXT)`)
 	t.Run("mark", func(t *testing.T) { wantTwins(t, file, marksFirst, none, fullIsDuplicate) })
 	t.Run("savepoint", func(t *testing.T) { wantTwins(t, file, auditsFirst, none, trustsSavepoint) })

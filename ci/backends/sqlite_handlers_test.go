@@ -39,7 +39,6 @@ func wantTwins(t *testing.T, d scenarios.Database[*sql.DB], open func(*sql.DB, f
 }
 
 func TestHandlerOnSQLite(t *testing.T) {
-	needsLongLevel(t)
 	open := func(db *sql.DB, f flaw) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {
 			_, err := inbox{db, f}.once(ctx, m.ID, func(tx *sql.Tx) error { return m.ApplyTx(ctx, tx) })
@@ -56,7 +55,6 @@ func TestHandlerOnSQLite(t *testing.T) {
 }
 
 func TestWatchedHandlerOnSQLite(t *testing.T) {
-	needsLongLevel(t)
 	d := modernc().database(t, inboxSchema+"; CREATE TABLE accounts (id TEXT PRIMARY KEY, balance INTEGER)").
 		SeedSQL("INSERT INTO accounts VALUES (?, 0)").
 		Watch("balance", "SELECT balance FROM accounts WHERE id = ?1")
@@ -73,7 +71,6 @@ func TestWatchedHandlerOnSQLite(t *testing.T) {
 
 // The time comes from the message, so ageing has to leave it alone.
 func TestHandlerComparesTimeOfMessage(t *testing.T) {
-	needsLongLevel(t)
 	sent := now().Add(-time.Minute).Truncate(time.Second).Format(time.RFC3339)
 	h := immediate().database(t, "CREATE TABLE seen (id TEXT, sent_at TEXT)").Handler(func(db *sql.DB) scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {
@@ -104,7 +101,6 @@ func TestHandlerComparesTimeOfMessage(t *testing.T) {
 }
 
 func TestWrapperOnSQLite(t *testing.T) {
-	needsLongLevel(t)
 	wantTwins(t, modernc().database(t, claimsSchema), func(db *sql.DB, f flaw) scenarios.Handler {
 		return scenarios.Idempotent(func(ctx context.Context, key string, work scenarios.Work) ([]byte, error) {
 			return nil, runOnce(ctx, db, f, key, work)
@@ -143,7 +139,6 @@ func runOnce(ctx context.Context, db *sql.DB, f flaw, key string, work scenarios
 
 // The handler takes the error of a context for a rollback. A trigger makes the effect, so one statement commits all.
 func TestHandlerMeetsCommitWithError(t *testing.T) {
-	needsLongLevel(t)
 	const schema = `CREATE TABLE inbox (key TEXT PRIMARY KEY, token TEXT); CREATE TABLE orders (id TEXT);
 		CREATE TRIGGER place AFTER INSERT ON inbox BEGIN INSERT INTO orders VALUES (new.key); END`
 	open := func(db *sql.DB) scenarios.Handler {

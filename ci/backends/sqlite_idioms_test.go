@@ -57,7 +57,6 @@ func inboxByStatements(f flaw) func(*sql.DB) scenarios.Store {
 }
 
 func TestSQLiteTransactionByStatements(t *testing.T) {
-	needsLongLevel(t)
 	journal := setting{driver: "sqlite3", dsn: "app.db"}
 	wantComplete(t, mattn().store(t, inboxSchema, inboxByStatements(none)))
 	wantViolation(t, mattn().store(t, inboxSchema, inboxByStatements(dropsAuditError)), model.AtMostOneEffect)

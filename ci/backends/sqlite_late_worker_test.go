@@ -12,7 +12,6 @@ import (
 // A takeover deletes the expired row, and then inserts one. A late completion between the two finds nothing, which its risk excuses. The
 // wrong twin also deletes what that completion has made DONE.
 func TestTakeoverByDeleteAndInsert(t *testing.T) {
-	needsLongLevel(t)
 	for f, want := range map[flaw]checker.Verdict{none: checker.Pass, race: checker.Violated} {
 		h := mattn().store(t, claimsSchema, func(db *sql.DB) scenarios.Store {
 			begin := func(ctx context.Context, c scenarios.Call) (bool, error) {

@@ -65,7 +65,6 @@ func (s replies) run(r *http.Request, key, token string) (hasSucceeded bool) {
 }
 
 func TestMiddlewareOnSQLite(t *testing.T) {
-	needsLongLevel(t)
 	open := func(db *sql.DB, f flaw) scenarios.Handler {
 		return scenarios.Middleware(func(endpoint http.Handler) http.Handler { return replies{db, f, endpoint} })
 	}

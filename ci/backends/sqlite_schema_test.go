@@ -81,7 +81,6 @@ func prunesByCascade(db *sql.DB) scenarios.Store {
 }
 
 func TestPragmaInSchema(t *testing.T) {
-	needsLongLevel(t)
 	const schema = "PRAGMA foreign_keys = ON;" + cascadeSchema
 	wantOfWrittenPlans(t, mattn().store(t, cascadeSchema, prunesByCascade), checker.Violated)
 	wantOfWrittenPlans(t, mattn().oneProcess(t, schema, prunesByCascade), checker.Pass, acceptsBareRefusal)
@@ -92,7 +91,6 @@ func TestPragmaInSchema(t *testing.T) {
 }
 
 func TestPassNamesSharedCache(t *testing.T) {
-	needsLongLevel(t)
 	shared := setting{driver: "sqlite3", dsn: mattn().dsn + "&cache=shared"}
 	r := wantOfWrittenPlans(t, shared.oneProcess(t, inboxSchema, inboxWith(none)), checker.Pass)
 	if !strings.Contains(fmt.Sprint(r.Notes), "cache=shared") {

@@ -43,7 +43,6 @@ func TestSQLiteHasOnlyFaultsOfFile(t *testing.T) {
 }
 
 func TestRightSQLiteStores(t *testing.T) {
-	needsLongLevel(t)
 	for _, s := range []setting{
 		mattn(),
 		{"rollback journal", "sqlite3", "app.db"},
@@ -80,7 +79,6 @@ func TestOneProcessFailsStatements(t *testing.T) {
 }
 
 func TestOneProcessMayLockInMemory(t *testing.T) {
-	needsLongLevel(t)
 	wantComplete(t, mattn().oneProcess(t, claimsSchema, lockedInMemory), acceptsBareRefusal)
 	wantViolation(t, mattn().oneProcess(t, claimsSchema, claimsWith(race)), model.ExclusiveClaim)
 }

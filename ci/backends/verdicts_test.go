@@ -2,7 +2,6 @@ package backends
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -36,12 +35,6 @@ var (
 
 // acceptsBareRefusal answers the question about a Begin that only returns false.
 var acceptsBareRefusal = scenarios.Accept(scenarios.CrashBlocksMessage, "a refusal has no reason")
-
-func needsLongLevel(t *testing.T) {
-	if level := os.Getenv("TEST_EFFECTONCE_LEVEL"); level != "" && level != "long" {
-		t.Skip("it runs with .ci/run -long")
-	}
-}
 
 func explore(t testing.TB, h scenarios.Harness, options ...scenarios.Option) checker.Report {
 	t.Helper()

@@ -17,7 +17,7 @@ const manual = "../../scenarios/manual/"
 
 // The tests of a handler and a loop must pass, also at the gate of ci.md. After the edits that their pages propose, each must fail.
 func TestReadmeHandlers(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	files := []string{"orders.go", "emails_test.go", "consumer_test.go"}
 	s := newReadmeModule(t, append(files, "orders_test.go")...)
 	s.useServersOfCaller()
