@@ -46,19 +46,6 @@ type Settings struct {
 	_          struct{}
 }
 
-// Validate returns an error that names the wrong field.
-func (s Settings) Validate() error {
-	switch {
-	case s.AckTimeout <= 0:
-		return fmt.Errorf("broker: AckTimeout %v is not positive: every delivery would time out at once", s.AckTimeout)
-	case s.DeadAfter < 0:
-		return fmt.Errorf("broker: DeadAfter %d is negative; 0 means never", s.DeadAfter)
-	case s.Partitions < 0:
-		return fmt.Errorf("broker: Partitions %d is negative; 0 means a queue without order", s.Partitions)
-	}
-	return nil
-}
-
 // Broker delivers each message at least once. An instant is an offset from the plan's epoch, and nothing happens between
 // two calls. Time never goes back: an earlier instant counts as the latest one that the broker has seen. The broker makes
 // no random choice; random plans decide.
@@ -85,8 +72,13 @@ type Broker struct {
 
 // New returns an empty broker.
 func New(s Settings) (*Broker, error) {
-	if err := s.Validate(); err != nil {
-		return nil, err
+	switch {
+	case s.AckTimeout <= 0:
+		return nil, fmt.Errorf("broker: AckTimeout %v is not positive: every delivery would time out at once", s.AckTimeout)
+	case s.DeadAfter < 0:
+		return nil, fmt.Errorf("broker: DeadAfter %d is negative; 0 means never", s.DeadAfter)
+	case s.Partitions < 0:
+		return nil, fmt.Errorf("broker: Partitions %d is negative; 0 means a queue without order", s.Partitions)
 	}
 	return &Broker{
 		settings: s, ready: orderedEntries{compare: byReadyTime}, waiting: orderedEntries{compare: byReadyTime},

@@ -99,9 +99,20 @@ func (s *suite) keepIdle(c *consumer) {
 
 // closeIdle ends the idle consumers of a lane.
 func (s *suite) closeIdle(ctx context.Context, l *rig.Lane) error {
+	return s.closeIdleIf(ctx, func(c *consumer) bool { return c.lane == l })
+}
+
+// closeIdleIf asks once for each idle consumer.
+func (s *suite) closeIdleIf(ctx context.Context, hasToEnd func(*consumer) bool) error {
+	var idle []*consumer
 	s.workers.mu.Lock()
-	idle := slices.DeleteFunc(slices.Clone(s.workers.idle), func(c *consumer) bool { return c.lane != l })
-	s.workers.idle = slices.DeleteFunc(s.workers.idle, func(c *consumer) bool { return c.lane == l })
+	s.workers.idle = slices.DeleteFunc(s.workers.idle, func(c *consumer) bool {
+		ends := hasToEnd(c)
+		if ends {
+			idle = append(idle, c)
+		}
+		return ends
+	})
 	s.workers.mu.Unlock()
 	var errs []error
 	for _, c := range idle {

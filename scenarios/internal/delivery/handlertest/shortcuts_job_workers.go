@@ -104,28 +104,14 @@ func (x *execution) canTake(c *consumer) bool {
 // closeSurplus ends the idle workers that a plan does not take before its first delivery. They would take its jobs unseen, because
 // a blocking poll waits at the server.
 func (x *execution) closeSurplus(ctx context.Context) error {
-	s := x.suite
 	room := x.roomForKeptWorkers()
-	var surplus []*consumer
-	s.workers.mu.Lock()
-	s.workers.idle = slices.DeleteFunc(s.workers.idle, func(c *consumer) bool {
-		if c.lane != x.Lane {
-			return false
-		}
+	return x.suite.closeIdleIf(ctx, func(c *consumer) bool {
 		if room > 0 && x.canTake(c) {
 			room--
 			return false
 		}
-		surplus = append(surplus, c)
-		return true
+		return c.lane == x.Lane
 	})
-	s.workers.mu.Unlock()
-
-	var errs []error
-	for _, c := range surplus {
-		errs = append(errs, c.Close(ctx))
-	}
-	return errors.Join(errs...)
 }
 
 func (x *execution) roomForKeptWorkers() int {

@@ -212,7 +212,8 @@ func (w *Worker) isAt(at *instance.Stop, number int) bool {
 		return false
 	}
 	earlier, kind := expected[:number-1], expected[number-1].kind
-	if kindOf(at) != kind || countOf(passed, kind) != countOf(earlier, kind) {
+	missing := countOf(earlier, kind) - countOf(passed, kind)
+	if kindOf(at) != kind || missing < 0 || missing > t.twinsUnderWay(at) {
 		return false
 	}
 	if len(earlier) == 0 || !p.mayBePoll(kind) {
@@ -225,6 +226,20 @@ func (w *Worker) isAt(at *instance.Stop, number int) bool {
 		return false
 	}
 	return !slices.ContainsFunc(earlier, func(s stop) bool { return countOf(passed, s.kind) < countOf(earlier, s.kind) })
+}
+
+// twinsUnderWay counts the other requests of a stop's kind that have no reply yet, as when two workers take one job at once. They
+// count as passed only after that reply. The caller holds the mutex.
+func (t *Tracker) twinsUnderWay(at *instance.Stop) (n int) {
+	kind := kindOf(at)
+	for _, w := range t.workers {
+		for other := range w.pending {
+			if other != at && kindOf(other) == kind && !t.profile.mayBePoll(kind) && !w.process.instance.IsDead() {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // Resume lets the stalled jobs go on, in the order in which they stalled. The first one gets the fault.
