@@ -30,6 +30,7 @@ type delivery struct {
 	hasReturned       atomic.Bool
 	hasRecovered      atomic.Bool // from a panic of its work
 	isOfWrapper       atomic.Bool
+	wasAwaited        atomic.Bool // see [execution.awaitAbandonedWork]
 	status            *httpStatus
 	exchange          atomic.Pointer[exchange] // the last one with a middleware; nil: there is none
 	gaveUp            bool                     // the kit has ended its context, because it took too long

@@ -12,6 +12,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // This file lets time pass in a plan: by ageing the test's data where that can be trusted, and in real time otherwise.
@@ -64,6 +65,17 @@ func (x *execution) awaitRollbacks(ctx context.Context) {
 		x.hasLeakedTransaction = x.holdsLocks()
 		return !x.hasLeakedTransaction || w.Total > timeout.Grace
 	})
+}
+
+// awaitAbandonedWork is for code that returns as soon as its context ends, as http.TimeoutHandler does. Its goroutine may still
+// record the effect, and ageing must not overtake that.
+func (x *execution) awaitAbandonedWork(ctx context.Context) {
+	for _, d := range x.begunDeliveries() {
+		isAbandoned := d.step.Fault == plan.ContextCancelled && d.effectsSoFar() > 0 && d.did(deliverylog.HandlerError)
+		if isAbandoned && !d.wasAwaited.Swap(true) {
+			x.Poll(ctx, func(w *timeout.Stopwatch) bool { return w.Total > x.Group.Patience })
+		}
+	}
 }
 
 // letTimePass lets time pass, and then runs the team's cleanup job.
@@ -145,6 +157,7 @@ func (x *execution) ageingFor(d time.Duration) func(context.Context, time.Durati
 		if !x.agedUnderWorker {
 			x.agedUnderWorker = x.isAtWork()
 		}
+		x.awaitAbandonedWork(ctx)
 		if d > s.times.minLease {
 			x.awaitNextSecond(ctx)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/jobs"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/playscenes"
+	"github.com/effectonce/effectonce/scenarios/internal/delivery/rig"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/search"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -106,9 +107,7 @@ func (j deliveryOfJobs) PlanStep() *plan.Step        { return &j.d.step }
 func (j deliveryOfJobs) Began() time.Duration        { return j.d.began() }
 
 func (j deliveryOfJobs) HasFired() bool {
-	j.d.mu.Lock()
-	defer j.d.mu.Unlock()
-	return j.d.hasFired
+	return rig.Locked(&j.d.mu, func() bool { return j.d.hasFired })
 }
 
 func (j deliveryOfJobs) Fire() bool {

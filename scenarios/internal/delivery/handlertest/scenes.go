@@ -73,6 +73,6 @@ func (s *suite) Tell(p *plan.Plan) playscenes.Scene {
 			parts = append(parts, part)
 		}
 	}
-	title := cmp.Or(playscenes.JoinTitle(parts), "messages came one after the other")
+	title := cmp.Or(playscenes.List(parts, "and"), "messages came one after the other")
 	return playscenes.Scene{Title: title, Plan: p, Random: true}
 }

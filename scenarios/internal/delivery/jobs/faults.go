@@ -228,8 +228,7 @@ func (w *Worker) isAt(at *instance.Stop, number int) bool {
 	return !slices.ContainsFunc(earlier, func(s stop) bool { return countOf(passed, s.kind) < countOf(earlier, s.kind) })
 }
 
-// twinsUnderWay counts the other requests of a stop's kind that have no reply yet, as when two workers take one job at once. They
-// count as passed only after that reply. The caller holds the mutex.
+// twinsUnderWay counts the unanswered requests of a stop's kind, as when two workers take one job at once. It needs the mutex.
 func (t *Tracker) twinsUnderWay(at *instance.Stop) (n int) {
 	kind := kindOf(at)
 	for _, w := range t.workers {

@@ -20,13 +20,10 @@ func TitleOf(l *deliverylog.Log) string {
 			parts = AppendNew(parts, part)
 		}
 	}
-	return cmp.Or(JoinTitle(parts), "nothing had failed yet")
+	return cmp.Or(List(parts, "and"), "nothing had failed yet")
 }
 
-// JoinTitle joins parts such as "a worker crashed". It returns "" if there are none.
-func JoinTitle(parts []string) string { return List(parts, "and") }
-
-// List writes parts as in "a, b or c".
+// List writes parts as in "a, b or c". It returns "" if there are none.
 func List(parts []string, conjunction string) string {
 	last := len(parts) - 1
 	if last <= 0 {

@@ -3,9 +3,8 @@ package target
 import (
 	"fmt"
 	"reflect"
-
-	"github.com/effectonce/effectonce/adapters"
-	"github.com/effectonce/effectonce/model"
+	"slices"
+	"strings"
 )
 
 // NearMisses returns a note for each optional interface that a handle lacks, although it has a method of that name. Its author
@@ -22,26 +21,18 @@ func (t Target) NearMisses(c *Capabilities) (notes []string) {
 	}
 	_, missing := t.OptionalInterfaces(c)
 	for _, name := range missing {
-		if why := nearMiss(handle, optionalInterfaces()[name]); why != "" {
+		if why := nearMiss(handle, interfaceNamed(name)); why != "" {
 			notes = append(notes, fmt.Sprintf("%s is not implemented: %s", name, why))
 		}
 	}
 	return notes
 }
 
-func optionalInterfaces() map[string]reflect.Type {
-	return map[string]reflect.Type{
-		"Rebeginner":      reflect.TypeFor[model.Rebeginner](),
-		"Fencer":          reflect.TypeFor[model.Fencer](),
-		"EffectCommitter": reflect.TypeFor[model.EffectCommitter](),
-		"Reader":          reflect.TypeFor[model.Reader](),
-		"Releaser":        reflect.TypeFor[model.Releaser](),
-		"Extender":        reflect.TypeFor[model.Extender](),
-		"DeadLetterer":    reflect.TypeFor[model.DeadLetterer](),
-		"ResultKeeper":    reflect.TypeFor[model.ResultKeeper](),
-		"BatchConsumer":   reflect.TypeFor[adapters.BatchConsumer](),
-		"Pruner":          reflect.TypeFor[pruner](),
-	}
+// interfaceNamed relies on the field that [Capabilities] has for each optional interface.
+func interfaceNamed(name string) reflect.Type {
+	fields := reflect.VisibleFields(reflect.TypeFor[Capabilities]())
+	at := slices.IndexFunc(fields, func(f reflect.StructField) bool { return strings.EqualFold(f.Type.Name(), name) })
+	return fields[at].Type
 }
 
 // nearMiss says why a handle does not implement an interface. It is empty if the handle has no method of that interface.
