@@ -132,16 +132,12 @@ func (p *Profile) isClaim(kind string) bool { return len(p.stops) > 0 && kind ==
 
 // KnowsClaim reports whether a poll can show that no job is left.
 func (p *Profile) KnowsClaim() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.claim != ""
+	return rig.Locked(&p.mu, func() bool { return p.claim != "" })
 }
 
 // HasEffect reports whether a job makes the effect, and not the handler.
 func (p *Profile) HasEffect(name string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return countOf(p.stops, effectPrefix+name) > 0
+	return rig.Locked(&p.mu, func() bool { return countOf(p.stops, effectPrefix+name) > 0 })
 }
 
 // AreWaitedFor reports whether a plan spends most of its time waiting for polls, or for the work of a job.

@@ -94,16 +94,12 @@ func (t *Tracker) noteActivity() {
 
 // LastActivity is when a job last moved, or a delivery may have stored one.
 func (t *Tracker) LastActivity() time.Time {
-	t.profile.mu.Lock()
-	defer t.profile.mu.Unlock()
-	return t.lastActivity
+	return rig.Locked(&t.profile.mu, func() time.Time { return t.lastActivity })
 }
 
 // stopsSoFar counts the requests and effects of the plan's jobs.
 func (t *Tracker) stopsSoFar() int {
-	t.profile.mu.Lock()
-	defer t.profile.mu.Unlock()
-	return len(t.passed)
+	return rig.Locked(&t.profile.mu, func() int { return len(t.passed) })
 }
 
 // hasBrokenJob reports whether a job has met a fault.
@@ -114,9 +110,7 @@ func (t *Tracker) hasBrokenJob() bool {
 }
 
 func (t *Tracker) allWorkers() []*Worker {
-	t.profile.mu.Lock()
-	defer t.profile.mu.Unlock()
-	return slices.Clone(t.workers)
+	return rig.Locked(&t.profile.mu, func() []*Worker { return slices.Clone(t.workers) })
 }
 
 func (t *Tracker) liveWorkers() []*Worker {

@@ -10,7 +10,9 @@ import (
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
+	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
+	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
 
 // Program is one process of the team's code, with its connections to the database and the broker.
@@ -80,11 +82,10 @@ func (s *Supervisor[P]) Connect(ctx context.Context, worker int, hooks adapters.
 
 // Go runs the team's code in a program, and logs its first step. The caller holds [Run.Mu].
 func (s *Supervisor[P]) Go(ctx context.Context, p *Program, first deliverylog.Event, script instance.Script, do func(context.Context) error) {
-	code := &s.run.rig.code
 	s.run.Add(first)
-	code.Add(1)
+	s.run.rig.code.Add(1)
 	p.Call = s.run.Group.Go(context.WithoutCancel(ctx), p.Instance, script, func(ctx context.Context, _ *instance.Call) error {
-		defer code.Done()
+		defer s.run.rig.code.Done()
 		return do(ctx)
 	})
 }
@@ -121,9 +122,11 @@ func (s *Supervisor[P]) Supervise(ctx context.Context, process P, service Servic
 	}
 }
 
-// returned ends the process of a service that has returned.
+// returned ends the process of a service that has returned. A request that it has abandoned may still write, and the log gets no
+// step of a dead process.
 func (s *Supervisor[P]) returned(ctx context.Context, p *Program, err error, tell func(error)) {
 	defer p.Kill()
+	p.AwaitReplies(ctx, func(at *instance.Stop) bool { return at.Fault == plan.NoFault && !statement.MayBlock(at.Request) })
 	if client, is := p.Client.(adapters.Flusher); is {
 		ctx, cancel := context.WithTimeout(ctx, timeout.Grace) // the code may leave its connection open
 		defer cancel()

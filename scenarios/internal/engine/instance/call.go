@@ -3,6 +3,7 @@ package instance
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"runtime"
 	"slices"
@@ -284,10 +285,15 @@ func (c *Call) HasOpenRequest() bool {
 // AwaitBrokenRequests waits until each request with a fault is in the trace. A client may return at the server's error, or at the end
 // of its context, before the rest of the reply has come.
 func (c *Call) AwaitBrokenRequests(ctx context.Context) {
+	c.Instance.AwaitReplies(ctx, func(s *Stop) bool { return s.Call == c && (s.Fault.IsError() || s.Fault == plan.ContextCancelled) })
+}
+
+// AwaitReplies waits a moment for the open requests that match. The function must not call the instance.
+func (i *Instance) AwaitReplies(ctx context.Context, matches func(*Stop) bool) {
 	isOpen := func() bool {
-		c.Instance.mu.Lock()
-		defer c.Instance.mu.Unlock()
-		return slices.ContainsFunc(c.sent, func(s *Stop) bool { return s.Fault.IsError() || s.Fault == plan.ContextCancelled })
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		return slices.ContainsFunc(slices.Collect(maps.Values(i.requests)), matches)
 	}
 	for began := time.Now(); isOpen() && time.Since(began) < timeout.Grace && ctx.Err() == nil; {
 		timeout.Pause(ctx, pollInterval)
