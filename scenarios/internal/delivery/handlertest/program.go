@@ -71,7 +71,10 @@ func (s handlerProgram) awaitReady(ctx context.Context, c *consumer, launchBegan
 	return nil
 }
 
-func (s handlerProgram) errorOfOpen(why error) error { return s.Errorf("open the handler: %w", why) }
+// errOpen may only mean that the server has no room for the workers of all lanes. So a plan that meets it there runs again alone.
+var errOpen = errors.New("open the handler")
+
+func (s handlerProgram) errorOfOpen(why error) error { return s.Errorf("%w: %w", errOpen, why) }
 
 func (s handlerProgram) deliver(ctx context.Context, d *delivery, m adapters.Message) error {
 	if !s.http.isMiddleware.Load() { // its client meets the rival once the request is built

@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -148,6 +149,9 @@ func (s *scheduler) playAndReport(ctx context.Context, schedule *search.Schedule
 	s.playing.RLock()
 	o, err := s.playSchedule(ctx, schedule)
 	s.playing.RUnlock()
+	if errors.Is(err, errOpen) && s.atOnce > 1 && !schedule.IsRepeated() && schedule.PlayAgain() {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

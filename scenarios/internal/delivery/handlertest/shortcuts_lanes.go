@@ -2,6 +2,7 @@ package handlertest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -145,7 +146,10 @@ func (s *suite) playSideBySide(ctx context.Context, scenes []playscenes.Scene, l
 	return playscenes.SideBySide(ctx, scenes, lanes, func(ctx context.Context, scene playscenes.Scene) (*playscenes.Outcome, error) {
 		m := s.modeOf(scene).withIf(playscenes.ParallelNamespaces, !needsFirstLane(scene))
 		m = m.withIf(playscenes.ReusedBackends, scene.Random || !s.MayNoticeReuse())
-		return s.playUnlessItWaits(ctx, scene, m)
+		if o, err := s.playUnlessItWaits(ctx, scene, m); !errors.Is(err, errOpen) {
+			return o, err
+		}
+		return s.playUnlessItWaits(ctx, scene, m.withIf(playscenes.ParallelNamespaces, false))
 	}, (*playscenes.Outcome).Violated)
 }
 

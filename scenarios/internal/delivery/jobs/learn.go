@@ -93,7 +93,7 @@ func (p *Profile) LearnStops(ctx context.Context, keepsWorkers bool) error {
 	if !p.hasJobs() {
 		return nil
 	}
-	p.handlerKinds.clear() // no poll was held back so far, so a job may have run beside a delivery
+	p.handlerKinds.kinds.Clear() // no poll was held back so far, so a job may have run beside a delivery
 	first, err := p.watchCleanJobs(ctx, Mode{Purpose: LearningStops, NewWorkers: keepsWorkers}, cleanJobs{})
 	if err != nil {
 		return err

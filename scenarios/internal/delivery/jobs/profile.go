@@ -110,8 +110,6 @@ type kindSet struct{ kinds sync.Map }
 
 func (s *kindSet) add(kind string) { s.kinds.Store(kind, true) }
 
-func (s *kindSet) clear() { s.kinds.Clear() }
-
 func (s *kindSet) has(kind string) bool {
 	_, found := s.kinds.Load(kind)
 	return found

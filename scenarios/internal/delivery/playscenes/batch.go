@@ -18,12 +18,8 @@ func (s *Series) firstConfirmed(ctx context.Context, outcomes []Outcome) (*Outco
 		if o.isLeftOut() && confirmed != nil {
 			continue
 		}
-		if o.isLeftOut() {
-			played, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
-			if err != nil {
-				return nil, err
-			}
-			*o = *played
+		if err := s.playIfLeftOut(ctx, o); err != nil {
+			return nil, err
 		}
 		s.hideIfKnown(o) // an earlier one of these outcomes may have become a finding
 		if !o.Violated() {

@@ -195,8 +195,10 @@ func (c *confirmation) playAllScenes(ctx context.Context) (result, error) {
 		if err != nil {
 			return notRun, err
 		}
-		if err := c.series.playLeftOut(ctx, outcomes); err != nil {
-			return notRun, err
+		for i := range outcomes {
+			if err := c.series.playIfLeftOut(ctx, &outcomes[i]); err != nil {
+				return notRun, err
+			}
 		}
 		if ended, err := c.confirmEach(ctx, outcomes); ended == failed || err != nil {
 			return ended, err
@@ -205,19 +207,16 @@ func (c *confirmation) playAllScenes(ctx context.Context) (result, error) {
 	return passed, nil
 }
 
-// playLeftOut plays the scenes that the player has left out after a violation, because that one may be taken back.
-func (s *Series) playLeftOut(ctx context.Context, outcomes []Outcome) error {
-	for i := range outcomes {
-		if !outcomes[i].isLeftOut() {
-			continue
-		}
-		played, err := s.PlayAlone(ctx, outcomes[i].Scene, NoShortcuts)
-		if err != nil {
-			return err
-		}
-		outcomes[i] = *played
+// playIfLeftOut plays a scene that the player has left out after a violation, because that one may be taken back.
+func (s *Series) playIfLeftOut(ctx context.Context, o *Outcome) error {
+	if !o.isLeftOut() {
+		return nil
 	}
-	return nil
+	played, err := s.PlayAlone(ctx, o.Scene, NoShortcuts)
+	if err == nil {
+		*o = *played
+	}
+	return err
 }
 
 // playSideBySide is the last run of plans side by side: from here on, they run one at a time.

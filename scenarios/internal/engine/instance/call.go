@@ -282,13 +282,8 @@ func (c *Call) HasOpenRequest() bool {
 	return len(c.sent) > 0 || len(c.parked) > 0
 }
 
-// AwaitBrokenRequests waits until each request with a fault is in the trace. A client may return at the server's error, or at the end
-// of its context, before the rest of the reply has come.
-func (c *Call) AwaitBrokenRequests(ctx context.Context) {
-	c.Instance.AwaitReplies(ctx, func(s *Stop) bool { return s.Call == c && (s.Fault.IsError() || s.Fault == plan.ContextCancelled) })
-}
-
-// AwaitReplies waits a moment for the open requests that match. The function must not call the instance.
+// AwaitReplies waits a moment for the open requests that match. A client may return at the server's error, or at the end of its
+// context, before the rest of the reply has come. The function must not call the instance.
 func (i *Instance) AwaitReplies(ctx context.Context, matches func(*Stop) bool) {
 	isOpen := func() bool {
 		i.mu.Lock()

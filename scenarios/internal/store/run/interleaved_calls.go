@@ -214,7 +214,8 @@ func (x *Execution) recordIfOver(ctx context.Context, c *gatedCall) error {
 		return nil
 	}
 	x.gated.open = slices.DeleteFunc(x.gated.open, func(other *gatedCall) bool { return other == c })
-	c.AwaitBrokenRequests(ctx)
+	isBroken := func(s *instance.Stop) bool { return s.Fault.IsError() || s.Fault == plan.ContextCancelled }
+	c.Instance.AwaitReplies(ctx, func(s *instance.Stop) bool { return s.Call == c.Call && isBroken(s) })
 	c.Instance.Detach()
 	c.steps = slices.Clone(c.steps)
 	c.gated = true
