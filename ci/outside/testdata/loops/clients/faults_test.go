@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/effectonce/effectonce/chaos"
 	"github.com/effectonce/effectonce/chaos/kafka"
 )
@@ -237,7 +239,7 @@ func (c *consumer) expect(s scene, values ...string) {
 func (s scene) publish(from, to int) {
 	s.Helper()
 	for i := from; i < to; i++ {
-		if _, err := s.broker.Publish(s.ctx, topic, 0, nil, fmt.Appendf(nil, "m%d", i)); err != nil {
+		if _, err := s.broker.PublishRecord(s.ctx, &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "m%d", i)}); err != nil {
 			s.Fatal(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/IBM/sarama"
 	kafkago "github.com/segmentio/kafka-go"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/effectonce/effectonce/chaos/kafka"
 )
@@ -55,7 +56,7 @@ func succeed(t *testing.T, errs ...error) {
 func withOrder(t *testing.T, b *kafka.Broker, value string, o kafka.Options) []string {
 	t.Cleanup(func() { succeed(t, b.Close()) })
 	succeed(t, b.CreateTopic(t.Context(), topic, 1), b.Commit(t.Context(), group, topic, map[int32]int64{0: 0}))
-	_, err := b.Publish(t.Context(), topic, 0, nil, []byte(value))
+	_, err := b.PublishRecord(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)})
 	c, connectErr := b.Connect(o)
 	succeed(t, err, connectErr)
 	return c.Brokers()
