@@ -149,7 +149,8 @@ func (s *scheduler) playAndReport(ctx context.Context, schedule *search.Schedule
 	s.playing.RLock()
 	o, err := s.playSchedule(ctx, schedule)
 	s.playing.RUnlock()
-	if errors.Is(err, errOpen) && s.atOnce > 1 && !schedule.IsRepeated() && schedule.PlayAgain() {
+	ranBesideOthers := s.atOnce > 1 && !schedule.IsRepeated()
+	if errors.Is(err, errOpen) && ranBesideOthers && schedule.PlayAgain() {
 		return nil
 	}
 	if err != nil {
