@@ -14,11 +14,11 @@ import (
 	"github.com/effectonce/effectonce/model/textfile"
 )
 
-// skipFormat must change with the fields of skip, because the gate refuses a field that it does not know.
-const skipFormat = "effectonce skip 1"
+// SkipFormat must change with the fields of [Skip], because the gate refuses a field that it does not know.
+const SkipFormat = "effectonce skip 1"
 
-// skip is the content of a skip file.
-type skip struct {
+// Skip is the content of a skip file.
+type Skip struct {
 	Format  string    `json:"format"`
 	Test    string    `json:"test"`
 	Package string    `json:"package"`
@@ -60,7 +60,7 @@ func RecordSkip(t Test, reason string) {
 	if !lacksServer {
 		reason = "the test called t.Skip; go test -v shows why"
 	}
-	s := skip{Format: skipFormat, Test: t.Name(), Package: importPath, Reason: hideSecrets(reason), Time: time.Now().UTC()}
+	s := Skip{Format: SkipFormat, Test: t.Name(), Package: importPath, Reason: hideSecrets(reason), Time: time.Now().UTC()}
 	if number, total := shard(); total > 0 {
 		s.Shard = fmt.Sprintf("%d/%d", number, total)
 	}
@@ -118,7 +118,7 @@ func shard() (number, total int) {
 }
 
 // write renames a temporary file, so that a crash cannot leave half a file.
-func (s skip) write(path string) error {
+func (s Skip) write(path string) error {
 	if s.isOlderThan(path) {
 		return nil // cleanups run in reverse order, so a later call of RecordSkip has written its reason
 	}
@@ -132,12 +132,12 @@ func (s skip) write(path string) error {
 	return textfile.Write(path, append(text, '\n'))
 }
 
-func (s skip) isOlderThan(path string) bool {
+func (s Skip) isOlderThan(path string) bool {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return false
 	}
-	var written skip
+	var written Skip
 	if err := json.Unmarshal(text, &written); err != nil {
 		return false
 	}

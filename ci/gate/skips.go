@@ -10,24 +10,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/effectonce/effectonce/adapters/testrun"
 	"github.com/effectonce/effectonce/model/textfile"
 )
-
-const skipFormat = "effectonce skip 1"
 
 // skip is the file that a skipped test leaves in OUT/IMPORT-PATH/TEST. The test's next run removes it, so it is newer than each
 // report of that test in the same OUT.
 type skip struct {
-	Format  string    `json:"format"`
-	Test    string    `json:"test"`
-	Package string    `json:"package"`
-	Shard   string    `json:"shard"`
-	Reason  string    `json:"reason"`
-	Time    time.Time `json:"time"`
-	Runs    []string  `json:"runs"` // the folders of the reports that the test wrote in the same run, before the skip
-
+	testrun.Skip
 	packageFolder string // OUT/IMPORT-PATH, without links
 }
 
@@ -112,8 +103,8 @@ func loadSkip(path string) (skip, error) {
 	if err := json.Unmarshal([]byte(text), &head); err != nil {
 		return skip{}, fmt.Errorf("not a skip file, or incomplete: %w", err)
 	}
-	if head.Format != skipFormat {
-		return skip{}, fmt.Errorf("the file has the format %.80q, but this gate reads %q", head.Format, skipFormat)
+	if head.Format != testrun.SkipFormat {
+		return skip{}, fmt.Errorf("the file has the format %.80q, but this gate reads %q", head.Format, testrun.SkipFormat)
 	}
 	var s skip
 	d := json.NewDecoder(strings.NewReader(text))

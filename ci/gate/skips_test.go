@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/effectonce/effectonce/adapters/testrun"
 	"github.com/effectonce/effectonce/checker"
 )
 
@@ -15,7 +16,7 @@ const shopFolder = "runs/example.com/shop/"
 // putSkip writes the skip of a test of example.com/shop.
 func putSkip(t *testing.T, path string, s skip) {
 	t.Helper()
-	s.Format, s.Package = skipFormat, "example.com/shop"
+	s.Format, s.Package = testrun.SkipFormat, "example.com/shop"
 	text, err := json.Marshal(s)
 	if err != nil {
 		t.Fatal(err)
