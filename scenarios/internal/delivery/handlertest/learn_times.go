@@ -147,8 +147,16 @@ func (s *suite) learnDrift(ctx context.Context) error {
 	return s.LearnDrift(ctx, s.deliverCleanly, s.clean.prepared...)
 }
 
+// claimProbe repeats a probe that was slow, because a short claim may have ended by itself meanwhile.
 func (s *suite) claimProbe(ctx context.Context, p purpose) rig.ClaimProbe {
-	return s.claimProbeIn(ctx, s.quickly().forPurpose(p))
+	probe := s.claimProbeIn(ctx, s.quickly().forPurpose(p))
+	return func(after time.Duration) (bool, *deliverylog.Log, error) {
+		ends, l, err := probe(after)
+		if err == nil && ends && l.Events[len(l.Events)-1].At > after*5/4+config.HandlerLease/2 {
+			return probe(after)
+		}
+		return ends, l, err
+	}
 }
 
 // ExtendPass implements [rig.PassExtender].
