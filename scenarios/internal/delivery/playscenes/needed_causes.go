@@ -60,10 +60,10 @@ func (s *Series) playControl(ctx context.Context, failed *Outcome, p *plan.Plan)
 }
 
 // controlsOf also leaves out the only fault of a scene, because the first scene may have passed by luck. A lone pause stays: it only
-// forces a race.
+// forces a race. But no race keeps a relay repeating itself.
 func controlsOf(failed *Outcome) (controls []*plan.Plan) {
 	p := failed.Scene.Plan
-	if failed.Scene.Random || !p.HasLonePause() {
+	if failed.Scene.Random || !p.HasLonePause() || failed.Log.Has(deliverylog.PublishedOnAndOn) {
 		controls = plan.WithoutEachDisturbance(p)
 	}
 	if p.SharesProcess() {
