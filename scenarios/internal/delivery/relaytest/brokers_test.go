@@ -65,26 +65,27 @@ func onKafka(t *testing.T, o outbox) scenarios.Harness {
 }
 
 func onNATS(t *testing.T, o outbox) scenarios.Harness {
-	of := func(env natstest.Env) producer {
-		return func(use func(publish) error) error {
-			closed, onClose := context.WithCancel(t.Context())
-			defer onClose()
-			conn, err := nats.Connect(env.URL, nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { onClose() }))
-			if err != nil {
-				return err
-			}
-			defer conn.Close()
-			js, err := jetstream.New(conn)
-			if err != nil {
-				return err
-			}
-			return use(func(_ context.Context, e scenarios.Event) error {
-				_, err := js.Publish(closed, o.to("orders."+e.Key), e.Body, jetstream.WithMsgID(e.ID))
-				return err
-			})
+	return natstest.Relay(t, o.database(t), writerOf(o, o.toNATS), relayOf(o, o.toNATS))
+}
+
+func (o outbox) toNATS(env natstest.Env) producer {
+	return func(use func(publish) error) error {
+		closed, onClose := context.WithCancel(context.Background())
+		defer onClose()
+		conn, err := nats.Connect(env.URL, nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { onClose() }))
+		if err != nil {
+			return err
 		}
+		defer conn.Close()
+		js, err := jetstream.New(conn)
+		if err != nil {
+			return err
+		}
+		return use(func(_ context.Context, e scenarios.Event) error {
+			_, err := js.Publish(closed, o.to("orders."+e.Key), e.Body, jetstream.WithMsgID(e.ID))
+			return err
+		})
 	}
-	return natstest.Relay(t, o.database(t), writerOf(o, of), relayOf(o, of))
 }
 
 func onRabbitMQ(t *testing.T, o outbox) scenarios.Harness {

@@ -35,6 +35,7 @@ type execution struct {
 	faultsFired    int    // how many faults have happened
 	faultsDisabled bool   // no fault happens any more
 	isDown         bool   // the broker refuses each publish
+	hasPolled      bool   // a relay's request has been answered since the last commit of an event
 	lastError      string // of a relay
 }
 
@@ -142,9 +143,7 @@ func (x *execution) conclude() (missed bool) {
 	}
 	for _, e := range x.events {
 		hasUnfiredFault := slices.ContainsFunc(e.faults, func(f *fault) bool { return f.left > 0 })
-		if e.blocked || hasUnfiredFault {
-			missed = true
-		}
+		missed = missed || e.blocked || hasUnfiredFault
 		for _, f := range e.faults {
 			x.Aims = append(x.Aims, rig.Aim{Step: f.Step, Hit: f.hit, IsMissed: f.left > 0})
 		}

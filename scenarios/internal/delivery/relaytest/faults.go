@@ -114,6 +114,9 @@ func (x *execution) hold(ctx context.Context, p *process, e *event) {
 	x.Add(p.step(e, deliverylog.PublishHeld))
 	x.Mu.Unlock()
 	x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > x.publishTimeout() })
+	if x.relayCount() > 1 && !rig.Locked(&x.Mu, func() bool { return x.hasPolled }) { // the others wait for a lock, or for a busy machine
+		x.Poll(ctx, func(w *timeout.Stopwatch) bool { return p.IsDead() || w.Quiet > time.Second })
+	}
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	x.held--

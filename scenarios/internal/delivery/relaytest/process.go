@@ -2,6 +2,7 @@ package relaytest
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
@@ -42,13 +43,9 @@ func (x *execution) open(ctx context.Context, worker int) *process {
 func (x *execution) relayCount() int { return max(1, len(x.Plan.Zones)) }
 
 // relays returns the relays that have started, also the dead ones.
-func (x *execution) relays() (relays []*process) {
-	for _, p := range rig.Locked(&x.Mu, func() []*process { return x.All }) {
-		if p.Env.Worker <= x.relayCount() {
-			relays = append(relays, p)
-		}
-	}
-	return relays
+func (x *execution) relays() []*process {
+	all := rig.Locked(&x.Mu, func() []*process { return slices.Clone(x.All) })
+	return slices.DeleteFunc(all, func(p *process) bool { return p.Env.Worker > x.relayCount() })
 }
 
 func (x *execution) startRelays(ctx context.Context) {
@@ -85,6 +82,7 @@ func (x *execution) logRequest(p *process, e instance.Event) {
 	x.Mu.Lock()
 	defer x.Mu.Unlock()
 	if e.What == deliverylog.Statement {
+		x.hasPolled = true
 		if p.statements[e.Detail] {
 			x.SkipStatement(e.Stop)
 			return

@@ -57,7 +57,7 @@ func (s *suite) Scenes() [][]playscenes.Scene {
 		sceneOf("the relay crashed right after its first publish", 1, "write k1; delivery-fault k1 fault=crash point=after-effect").
 			Tagged(rows.Crashes).Showing(of(1, deliverylog.PublishUnseen), crash),
 		sceneOf("one of two relays was slow", 2, running+"delivery-fault k2 fault=stall; write k2; catch-up; write k3").
-			Tagged(rows.Stalls).Showing(isHeld(2), goesOn(2)),
+			Tagged(rows.Stalls).Showing(isHeld(2), commits(3), goesOn(2)).Needing(playscenes.Wanted),
 	}
 	second := []playscenes.Scene{
 		sceneOf("two writers committed out of order", 1, overtake).Tagged(rows.LateCommits).Showing(isSlow, commits(3), commits(2)),

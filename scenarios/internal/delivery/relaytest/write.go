@@ -146,6 +146,7 @@ func (w *writing) note(e instance.Event) bool {
 		return false
 	}
 	w.event.committedAt = time.Now()
+	x.hasPolled = false
 	x.Add(w.deliveryEvent(deliverylog.EventCommitted, ""))
 	x.noteProgress()
 	return true
