@@ -72,8 +72,7 @@ func BeforeRequest(alive, request context.Context) {
 	if h == nil {
 		return
 	}
-	deadline, _ := request.Deadline()
-	h.deadline.Store(&deadline)
+	h.request.Store(&request)
 	h.hidesTimeout.Store(false)
 	p := h.postponed.Load()
 	if p == nil || p.from.isUnanswered() {

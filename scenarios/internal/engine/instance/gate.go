@@ -57,8 +57,9 @@ func (g gate) Arrived(r *proxy.Request) {
 		callers:      callers,
 	}
 	s.IsOnKitsClient = s.connection() != nil
-	if deadline := g.host.deadline.Load(); deadline != nil {
-		s.Deadline = *deadline
+	if request := g.host.request.Load(); request != nil {
+		s.ofRequest = *request
+		s.Deadline, _ = s.ofRequest.Deadline()
 	}
 	g.requests[r] = s
 	class := c.classOf(r)

@@ -38,10 +38,10 @@ type Host struct {
 	standsBy atomic.Bool        // see [Instance.StandBy]
 	origins  sync.Map           // the [Origin] of each connection
 
-	postponed    atomic.Pointer[postponed] // see [Stop.AtNextStop]
-	deadline     atomic.Pointer[time.Time] // of the latest request; nil: the client has no hook
-	hidesTimeout atomic.Bool               // see [ErrorOfRequest]
-	timedOut     atomic.Pointer[Stop]      // the request that the driver may send again
+	postponed    atomic.Pointer[postponed]       // see [Stop.AtNextStop]
+	request      atomic.Pointer[context.Context] // of the latest request; nil: the client has no hook
+	hidesTimeout atomic.Bool                     // see [ErrorOfRequest]
+	timedOut     atomic.Pointer[Stop]            // the request that the driver may send again
 
 	isPoolExhausted atomic.Pointer[func() bool] // see [WatchPool]
 

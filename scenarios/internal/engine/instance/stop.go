@@ -64,6 +64,7 @@ type Stop struct {
 
 	decide      func(*Stop) plan.Fault // of a stop between two requests, which the script does not know
 	resumed     chan struct{}          // closed when the goroutine in At may go on
+	ofRequest   context.Context        // has the Deadline of a request
 	recoverable bool
 	head        string // of a split pipeline, which the log shows already
 	stalled     bool   // by the plan, and not only for a step

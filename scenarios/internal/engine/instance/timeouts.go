@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -158,17 +159,14 @@ func ErrorOfRequest(alive, request context.Context, err error) error {
 
 // hostOfRequest is nil outside a call. The client of a store outlives its instances, so only the request knows the current one.
 func hostOfRequest(alive, request context.Context) *Host {
-	if h := HostOf(alive); h != nil {
-		return h
-	}
-	return HostOf(request)
+	return cmp.Or(HostOf(alive), HostOf(request))
 }
 
 // timeoutError first lets a near deadline pass, because code may ask its context instead of the error.
 func (c *connection) timeoutError(s *Stop) error {
 	s.Call.Instance.host.hidesTimeout.Store(s.Request.Protocol == proxy.MySQL && !s.Deadline.IsZero())
-	if left := time.Until(s.Deadline); 0 < left && left < s.AwaitsDeadlineFor {
-		timeout.Pause(s.Call.Instance.life, left+timerDelay)
+	if !s.Deadline.IsZero() && time.Until(s.Deadline) < s.AwaitsDeadlineFor {
+		timeout.Pause(s.ofRequest, s.AwaitsDeadlineFor)
 	}
 	var cause error = injectedTimeout{}
 	// The ReadTimeout of go-redis is an error of the socket alone, and only after that one does it send its request again.
