@@ -24,16 +24,18 @@ type busyMachine struct {
 func (m *busyMachine) relay(ctx context.Context, o outbox, db *sql.DB, send publish) error {
 	m.running.Add(1)
 	defer m.running.Add(-1)
-	time.Sleep(100 * time.Millisecond) // the other relay starts, too
+	// A relay cannot tell whether its plan has a second one, so it cannot wait for that. If the second starts even later, the pause
+	// begins at a later publish.
+	time.Sleep(100 * time.Millisecond)
 	counting := func(ctx context.Context, e scenarios.Event) error {
 		if m.running.Load() > 1 && m.publishes.Add(1) == m.atPublish {
 			m.endOfPause.Store(new(time.Now().Add(time.Second)))
 		}
 		return send(ctx, e)
 	}
-	for ; ctx.Err() == nil; time.Sleep(40 * time.Millisecond) {
+	for ; ctx.Err() == nil; time.Sleep(40 * time.Millisecond) { // the pace of the relay under test
 		if end := m.endOfPause.Load(); end != nil {
-			time.Sleep(time.Until(*end))
+			time.Sleep(time.Until(*end)) // this delay is the fault: it outlasts the usual hold of a publish
 		}
 		if err := o.round(ctx, db, counting); err != nil {
 			return err
