@@ -72,7 +72,7 @@ func TestRealPassesWithoutFlags(t *testing.T) {
 }
 
 func TestShardsTogetherAreComplete(t *testing.T) {
-	testlevel.CI(t, "it runs whole tests of stores")
+	testlevel.Long(t, "it runs whole tests of stores")
 	if min(runtime.GOMAXPROCS(0), runtime.NumCPU()) < 2 {
 		t.Skip("a pass in memory is partial on one core")
 	}

@@ -60,7 +60,7 @@ func TestRedisStreamPage(t *testing.T) {
 
 // The page says what a plain race test finds and misses. TestReadmeStore shows that the kit fails the same store.
 func TestComparisonPage(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "race_test.go")
 	s.expect("go test -count=1 -v .", 0, "--- PASS: TestRace")
 
@@ -73,7 +73,7 @@ func TestComparisonPage(t *testing.T) {
 }
 
 func TestResultPrintsItsRemedy(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "memory.go", "memory_test.go")
 	const test = "EFFECTONCE_ONLY=stepped EFFECTONCE_PLANS=300 go test -count=1 -v ."
 	s.expect("EFFECTONCE_COMPLETE=1 "+test, 1, "INCONCLUSIVE", "what to do: Run the test without Only")

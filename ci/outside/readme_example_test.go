@@ -198,7 +198,7 @@ func lacksServer(out string) bool {
 }
 
 func TestPrintedCommandsReproduceFailure(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	s := newReadmeModule(t, "dedup.go", "dedup_test.go")
 	s.breakStore()
 	s.env = append(s.env, "CI=")

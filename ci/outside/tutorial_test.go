@@ -11,7 +11,7 @@ import (
 
 // The files, the commands, the fix and the expected output all come from the page.
 func TestTutorial(t *testing.T) {
-	testlevel.CI(t, "it compiles and runs listings in another module")
+	testlevel.Long(t, "it compiles and runs listings in another module")
 	files := shownFiles(t, manual+"tutorial.md")
 	files["billing.go"] = "// billing.go\n" + files["billing.go"] // a reader pastes this line, too, and the failure counts it
 	s := newModule(t, files)

@@ -9,7 +9,7 @@ import (
 
 // Go's documentation shows the whole file of an Example only if that file has no Test function.
 func TestExample(t *testing.T) {
-	testlevel.CI(t, "it plays a whole test of a loop")
+	testlevel.Long(t, "it plays a whole test of a loop")
 	t.Cleanup(examples.IgnoreSettings())
 	testConsumeLoop(t)
 }

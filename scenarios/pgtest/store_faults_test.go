@@ -95,7 +95,7 @@ func TestGrantUnderFaultIsFound(t *testing.T) {
 }
 
 func TestEffectByKeyIsCounted(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
+	testlevel.Long(t, "it runs a whole test of a store")
 	db := pgtest.Database[*pgxpool.Pool](t, leasesTable)
 	finishing := func(condition string) scenarios.Harness {
 		return db.Store(func(pool *pgxpool.Pool) scenarios.Store {
@@ -124,7 +124,7 @@ func TestEffectByKeyIsCounted(t *testing.T) {
 }
 
 func TestMarkBeforeEffectByKeyLosesIt(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
+	testlevel.Long(t, "it runs a whole test of a store")
 	marksFirst := pgtest.Database[*pgxpool.Pool](t, leasesTable).Store(func(pool *pgxpool.Pool) scenarios.Store {
 		s := leases(pool, func(error) bool { return false })
 		s.Complete = nil

@@ -15,7 +15,7 @@ import (
 )
 
 func TestOnlyStoresOwnDataGrowsForEver(t *testing.T) {
-	testlevel.CI(t, "it runs whole tests of stores")
+	testlevel.Long(t, "it runs whole tests of stores")
 	db := pgtest.Database[*pgxpool.Pool](t, leasesTable+`; CREATE TABLE written (what text)`)
 	for name, c := range map[string]struct {
 		isRead     bool // by a duplicate

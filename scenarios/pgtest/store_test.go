@@ -171,7 +171,7 @@ func TestLostConflictIsNoViolationUnlessAlone(t *testing.T) {
 }
 
 func TestRowThatGoesOnlyWithItsKeyMakesPassPartial(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a store")
+	testlevel.Long(t, "it runs a whole test of a store")
 	db := pgtest.Database[*sql.DB](t, `CREATE TABLE receipts (key bytea PRIMARY KEY, ends timestamptz NOT NULL)`)
 	for expires, want := range map[string]string{"key = $1": `["receipts"]`, "key <> $1 OR key = $1": ""} {
 		r := testharness.WantNoViolation(t, db.Store(func(db *sql.DB) scenarios.Store {

@@ -37,7 +37,7 @@ func TestOnlyTransientErrorsAreInjected(t *testing.T) {
 }
 
 func TestServerCrashLosesScripts(t *testing.T) {
-	testlevel.CI(t, "it injects faults on a real server")
+	testlevel.Long(t, "it injects faults on a real server")
 	script := redis.NewScript(`if redis.call('SET', KEYS[1], 'yes', 'NX') then redis.call('INCR', KEYS[2]) end return 0`)
 	d := redistest.Database(t).Watch("count", "GET count:$1")
 	if d.Server.Kill == nil {

@@ -72,7 +72,7 @@ func settled(ctx context.Context, rdb *redis.Client) bool {
 }
 
 func TestKeyOfAnotherProgramChangesNoVerdict(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a handler")
+	testlevel.Long(t, "it runs a whole test of a handler")
 	if !lend(t) {
 		return
 	}
@@ -111,7 +111,7 @@ func readsSetting(ctx context.Context, rdb *redis.Client, _ scenarios.Message) e
 }
 
 func TestHandlerThatNeedsRealKeyGetsDatabaseOfURL(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a handler")
+	testlevel.Long(t, "it runs a whole test of a handler")
 	if lend(t) {
 		wantVerdict(t, redistest.Handler(t, mails(readsSetting)), checker.Pass, "")
 	}

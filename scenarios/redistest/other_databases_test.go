@@ -36,19 +36,19 @@ func checkOwnDatabase(t *testing.T) {
 }
 
 func TestOwnDatabaseIsAged(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a handler")
+	testlevel.Long(t, "it runs a whole test of a handler")
 	checkOwnDatabase(t)
 }
 
 func TestOwnDatabaseIsAgedOnLentServer(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a handler")
+	testlevel.Long(t, "it runs a whole test of a handler")
 	if lend(t) {
 		checkOwnDatabase(t)
 	}
 }
 
 func TestDatabaseOfAnotherNamespaceIsNotAged(t *testing.T) {
-	testlevel.CI(t, "it ages data on a real server")
+	testlevel.Long(t, "it ages data on a real server")
 	d := redistest.URL(t)
 	_, url := testharness.Connect(t, d)
 	neighbour := open(t, url)
@@ -62,7 +62,7 @@ func TestDatabaseOfAnotherNamespaceIsNotAged(t *testing.T) {
 
 // The handler has its lock and its mark under the same key, in two databases.
 func TestBareAddressAccusesNoSecondDatabase(t *testing.T) {
-	testlevel.CI(t, "it runs a whole test of a handler")
+	testlevel.Long(t, "it runs a whole test of a handler")
 	twice := func(connect func(to, number string) *redis.Client) func(string) scenarios.Handler {
 		return func(to string) scenarios.Handler {
 			locks, marks := connect(to, "1"), connect(to, "2")

@@ -16,7 +16,7 @@ func TestExample(t *testing.T) {
 }
 
 func TestExampleOfStore(t *testing.T) {
-	testlevel.CI(t, "it plays a whole test on a real server")
+	testlevel.Long(t, "it plays a whole test on a real server")
 	runExample(t, Example_store)
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 func TestDeliveryExperiment(t *testing.T) {
-	testlevel.CI(t, "it delivers thousands of messages")
+	testlevel.Long(t, "it delivers thousands of messages")
 	t.Run("memory", func(t *testing.T) { runExperiment(t, testharness.Memory(), 1000) })
 	t.Run("redis", func(t *testing.T) { runExperiment(t, servers.Redis(t), 400) })
 	t.Run("postgres", func(t *testing.T) { runExperiment(t, servers.Postgres(t), 200) })

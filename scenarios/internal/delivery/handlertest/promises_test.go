@@ -36,6 +36,7 @@ func TestRunningPlanIsOnDisk(t *testing.T) {
 }
 
 func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test of a handler")
 	r := testharness.WantNoViolation(t, webhook(), scenarios.AtLeastOnce(), scenarios.Only(scenarios.Handwritten))
 	if summary := testharness.Unwrapped(report.Summary(&r)); !strings.Contains(summary, "not tried: the responses") {
 		t.Error(summary)
@@ -43,6 +44,7 @@ func TestPassOfWebhookSaysThatResponsesAreNotCompared(t *testing.T) {
 }
 
 func TestWebhookOfPassWritesToRecorder(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test of a handler")
 	harness := scenarios.InProcess(func() scenarios.Handler {
 		return func(ctx context.Context, m scenarios.Message) error {
 			endpoint := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

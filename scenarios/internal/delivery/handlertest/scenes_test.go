@@ -11,6 +11,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 )
 
@@ -78,6 +79,7 @@ func once(shared *memory, key func(adapters.Message) string, remembers time.Dura
 func byID(m adapters.Message) string { return m.ID }
 
 func TestScenesFindWrongKeyAndShortMemory(t *testing.T) {
+	testlevel.Long(t, "it runs whole tests of handlers")
 	for _, c := range []struct {
 		name      string
 		key       func(adapters.Message) string

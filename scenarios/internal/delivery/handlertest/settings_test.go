@@ -8,6 +8,7 @@ import (
 
 	"github.com/effectonce/effectonce/adapters"
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/ci/testlevel"
 	"github.com/effectonce/effectonce/scenarios/internal/config"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -20,6 +21,7 @@ func rightHandler() *adapters.Harness {
 }
 
 func TestOnlyChoosesScenesOrRandomPlans(t *testing.T) {
+	testlevel.Long(t, "it runs a whole test of a handler")
 	const random = 12
 	for _, c := range []struct {
 		only           []plan.Tier

@@ -8,7 +8,7 @@ import (
 )
 
 func TestEventHasToSurviveBroker(t *testing.T) {
-	testlevel.CI(t, "it plays plans against a broker")
+	testlevel.Long(t, "it plays plans against a broker")
 	t.Parallel()
 	for name, c := range (cases{
 		"NoAcks":            {onKafka, outbox{variant: noAcks}, `inconclusive … doubts: the relay publishes to the topic "orders" without acks=all`},

@@ -16,7 +16,7 @@ import (
 
 // Package kafkatest has the same test for a consume loop.
 func TestFailingPlanIsKept(t *testing.T) {
-	testlevel.CI(t, "it runs tests in child processes")
+	testlevel.Long(t, "it runs tests in child processes")
 	for _, c := range []struct{ kind, only, file, showed string }{
 		{"store", "", "DoneStaysDone-", "# DOUBLED: When "},
 		{"store", "concurrent", "DoneStaysDone-", "# DOUBLED: When "},

@@ -134,7 +134,7 @@ func TestScheduleReplaysAlike(t *testing.T) {
 }
 
 func TestSearchGuessesLockWaitsWithoutBlocked(t *testing.T) {
-	testlevel.CI(t, "it searches schedules on a real server")
+	testlevel.Long(t, "it searches schedules on a real server")
 	store := onPostgres(t)
 	for flaw, want := range map[flawed.Flaw]checker.Verdict{flawed.None: checker.Pass, onserver.RacyTakeover: checker.Violated} {
 		h := wrapped(store(flaw), onlyRequired)
@@ -158,7 +158,7 @@ func (s lockedInProcess) Begin(ctx context.Context, consumer, id string, now tim
 }
 
 func TestLockInProcessIsGapAndNoViolation(t *testing.T) {
-	testlevel.CI(t, "it searches schedules on a real server")
+	testlevel.Long(t, "it searches schedules on a real server")
 	var mu sync.Mutex
 	h := wrapped(onRedis(t)(flawed.None), func(s model.Store) model.Store { return lockedInProcess{s, &mu} })
 	twoClaims := config.Config{Budget: briefly, Shard: config.Shard{Number: 1, Of: 100}, Only: []plan.Tier{plan.Stepped}} // the first pair alone
@@ -180,7 +180,7 @@ func TestShardsSplitSearch(t *testing.T) {
 }
 
 func TestLeaseLeftAfterLockWaitIsMeasured(t *testing.T) {
-	testlevel.CI(t, "it searches schedules on a real server")
+	testlevel.Long(t, "it searches schedules on a real server")
 	store := onPostgres(t)
 	for flaw, want := range map[flawed.Flaw]string{onserver.TimeBeforeLock: ": 0s of 150ms left", onserver.TimeAfterLock: ": 150ms of 150ms left"} {
 		h := wrapped(store(flaw), onlyRequired)

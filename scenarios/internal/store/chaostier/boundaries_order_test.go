@@ -76,7 +76,7 @@ func postgresConsumer(t testing.TB, flaw flawed.Flaw) scenarios.Harness {
 
 // The first request of the second transaction is lost. With one transaction, the loss of any request is harmless.
 func TestTwoPostgresTransactionsLoseOrRepeat(t *testing.T) {
-	testlevel.CI(t, "it injects faults on a real server")
+	testlevel.Long(t, "it injects faults on a real server")
 	again := []string{"clock by=24h0m0s", "w2 deliver k1 amount=1"}
 	lost := func(request string) string {
 		return steppedPlan(1, slices.Concat([]string{"w1 deliver k1 amount=1 fault=request-lost request=" + request}, again)...)

@@ -96,7 +96,7 @@ func withJanitor() scenarios.Store {
 }
 
 func TestStoreWithProductionTimesIsComplete(t *testing.T) {
-	testlevel.CI(t, "a complete pass")
+	testlevel.Long(t, "a complete pass")
 	r := testharness.Explore(t, scenarios.InMemoryWithFakeClock(t, withJanitor), scenarios.Complete(), scenarios.Budget(time.Second))
 	if r.Verdict != checker.Pass || r.Completeness != checker.Complete {
 		t.Errorf("%s%v", r.Explain(), r.Shortfalls)
