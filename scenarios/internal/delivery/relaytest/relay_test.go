@@ -122,15 +122,16 @@ func TestRareLossIsNoPass(t *testing.T) {
 func TestOutageOutlastsAttempts(t *testing.T) {
 	testlevel.Long(t, "it plays many scenes on a broker and a database")
 	t.Parallel()
-	declared := []scenarios.Option{scenarios.Outlasts(3 * time.Second)}
+	// The relay gives up only if it starts five times within the outage. That takes half a second, and far longer on a busy machine.
+	declared := []scenarios.Option{scenarios.Outlasts(8 * time.Second)}
 	for name, c := range map[string]struct {
 		variant
 		options []scenarios.Option
 		want    string
 	}{
 		"Undeclared":  {countsAttempts, nil, "inconclusive … doubts: When the broker refused all publishes for 10s, event m2 was committed, but not published … Outlasts"},
-		"Declared":    {countsAttempts, declared, "MISSING: When the broker refused all publishes for 3s"},
-		"DeadLetters": {keepsDeadLetters, declared, "pass … that the relay has put aside … a writer took 3s to commit; the broker refused all publishes for 3s"},
+		"Declared":    {countsAttempts, declared, "MISSING: When the broker refused all publishes for 8s"},
+		"DeadLetters": {keepsDeadLetters, declared, "pass … that the relay has put aside … a writer took 8s to commit; the broker refused all publishes for 8s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
