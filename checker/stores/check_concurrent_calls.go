@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -198,11 +200,7 @@ func (s *orderSearch) keepRefused(by *partialOrder) {
 		s.refusedAt, s.refusedIn = by.needed, nil
 	}
 	if by.needed == s.refusedAt && len(s.refusedIn) < maxStatesShown {
-		for _, state := range by.states {
-			if !slices.Contains(s.refusedIn, state) {
-				s.refusedIn = append(s.refusedIn, state)
-			}
-		}
+		s.refusedIn = wording.AppendNew(s.refusedIn, by.states...)
 	}
 }
 
@@ -316,9 +314,4 @@ func (j *Judge) firstUnexplained(rules *spec.Rules, g *keyGroup) *violation {
 }
 
 // end returns the last moment at which the operation can take effect.
-func end(e *spec.Event) int64 {
-	if end := e.End(); end != 0 {
-		return end
-	}
-	return math.MaxInt64
-}
+func end(e *spec.Event) int64 { return cmp.Or(e.End(), math.MaxInt64) }

@@ -251,12 +251,7 @@ func (e *Event) asFailed() *Event {
 }
 
 // end is End, with the largest number instead of zero.
-func (e *Event) end() int64 {
-	if end := e.End(); end != 0 {
-		return end
-	}
-	return math.MaxInt64
-}
+func (e *Event) end() int64 { return cmp.Or(e.End(), math.MaxInt64) }
 
 // effectRows counts the effects that were found, by their id.
 func effectRows(h *history.History) map[string]int {

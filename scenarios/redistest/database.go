@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/effectonce/effectonce/adapters/backend/redisserver"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/database/redisguard"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/secrets"
@@ -127,9 +127,7 @@ func (d *databases) openGuarded(ctx context.Context, name string) (*database, er
 		logLine = fmt.Sprintf("the test has shared database %d, without ageing or restoring it, because %s", number, whyShared)
 	}
 	d.mu.Lock()
-	if !slices.Contains(d.logLines, logLine) {
-		d.logLines = append(d.logLines, logLine)
-	}
+	d.logLines = wording.AppendNew(d.logLines, logLine)
 	d.mu.Unlock()
 	client := d.newClient(number)
 	db := &database{

@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -67,11 +68,7 @@ func (p *Plan) HasLonePause() bool {
 
 func (p *Plan) disturbances() (kinds []disturbance) {
 	for _, step := range p.Steps {
-		for _, d := range disturbancesOf(step) {
-			if !slices.Contains(kinds, d) {
-				kinds = append(kinds, d)
-			}
-		}
+		kinds = wording.AppendNew(kinds, disturbancesOf(step)...)
 	}
 	return kinds
 }

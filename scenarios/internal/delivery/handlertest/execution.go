@@ -84,9 +84,7 @@ func (s *suite) newExecution(p *plan.Plan, l *rig.Lane, m mode) *execution {
 
 // begunDeliveries returns all deliveries so far.
 func (x *execution) begunDeliveries() []*delivery {
-	x.Mu.Lock()
-	defer x.Mu.Unlock()
-	return slices.Clone(x.deliveries)
+	return rig.Locked(&x.Mu, func() []*delivery { return slices.Clone(x.deliveries) })
 }
 
 func (x *execution) lastDelivery() *delivery {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/checker"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/deliverylog"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
@@ -84,14 +85,7 @@ func (s *Series) Add(o *Outcome) {
 }
 
 // AppendNew appends the texts that a list lacks.
-func AppendNew(list []string, texts ...string) []string {
-	for _, text := range texts {
-		if !slices.Contains(list, text) {
-			list = append(list, text)
-		}
-	}
-	return list
-}
+func AppendNew(list []string, texts ...string) []string { return wording.AppendNew(list, texts...) }
 
 // doubt makes a pass partial.
 func (s *Series) doubt(kind note.Kind, why string) {

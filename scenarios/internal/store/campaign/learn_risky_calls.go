@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/chaos/proxy"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/instance"
@@ -105,9 +106,7 @@ func (s playedSteps) harmless(risky []handwritten.RiskyCall) (calls []history.Ha
 			continue
 		}
 		seen := history.HarmlessCall{Kind: s.calls[r.Step].Kind, Finds: r.Finds}
-		if !slices.Contains(calls, seen) {
-			calls = append(calls, seen)
-		}
+		calls = wording.AppendNew(calls, seen)
 	}
 	return calls
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
 )
@@ -70,11 +71,7 @@ func (d *planDrawer) drawKeys() []model.Key {
 func (d *planDrawer) drawManyKeys() []model.Key {
 	var all []model.Key
 	for i, most := d.confusableIndex.Draw(d.t, ""), 4+d.intn(60); len(all) < most && i < 4*len(d.confusable); i++ {
-		for _, k := range d.accepted(d.confusable[i%len(d.confusable)]) {
-			if !slices.Contains(all, k) {
-				all = append(all, k)
-			}
-		}
+		all = wording.AppendNew(all, d.accepted(d.confusable[i%len(d.confusable)])...)
 		if i%8 == 0 { // some stores accept only few confusable keys
 			for _, k := range d.ordinary {
 				k.ID += strconv.Itoa(i)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/timeout"
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -88,9 +89,7 @@ func (c *connection) call(ctx context.Context, method string, do func(context.Co
 		c.failed = err
 		return false
 	}
-	if !slices.Contains(c.answered, method) {
-		c.answered = append(c.answered, method)
-	}
+	c.answered = wording.AppendNew(c.answered, method)
 	if c.waitForRequest(ctx, before) {
 		c.used[method] = true
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/effectonce/effectonce/adapters"
+	"github.com/effectonce/effectonce/checker/wording"
 	"github.com/effectonce/effectonce/model"
 )
 
@@ -140,9 +141,7 @@ func (t Target) OptionalInterfaces(c *Capabilities) (found, missing []string) {
 		if o.has(c) {
 			to = &found
 		}
-		if !slices.Contains(*to, o.name) {
-			*to = append(*to, o.name)
-		}
+		*to = wording.AppendNew(*to, o.name)
 	}
 	slices.Sort(found)
 	slices.Sort(missing)
