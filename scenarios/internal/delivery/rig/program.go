@@ -84,8 +84,10 @@ func (s *Supervisor[P]) Connect(ctx context.Context, worker int, hooks adapters.
 func (s *Supervisor[P]) Go(ctx context.Context, p *Program, first deliverylog.Event, script instance.Script, do func(context.Context) error) {
 	s.run.Add(first)
 	s.run.rig.code.Add(1)
+	stopAwaiting := sync.OnceFunc(s.run.rig.code.Done)
+	context.AfterFunc(p.Env.Alive, func() { time.AfterFunc(timeout.Grace, stopAwaiting) })
 	p.Call = s.run.Group.Go(context.WithoutCancel(ctx), p.Instance, script, func(ctx context.Context, _ *instance.Call) error {
-		defer s.run.rig.code.Done()
+		defer stopAwaiting()
 		return do(ctx)
 	})
 }
