@@ -280,3 +280,22 @@ end 7
 		}
 	}
 }
+
+func TestOnlyRedTestKeepsItsLanesAfterFailureByChance(t *testing.T) {
+	for _, isRed := range []bool{false, true} {
+		player := &slowedDown{bugIn: "none"}
+		s := &Series{Player: player, Config: &config.Config{}, Optional: ^NoShortcuts, isGoingOn: isRed}
+		s.Begin()
+		doubled := violating(model.AtMostOneEffect)
+		doubled.Shortcuts = ParallelNamespaces
+		if _, err := s.Confirm(t.Context(), &doubled); err != nil {
+			t.Fatal(err)
+		}
+		if keepsLanes := !player.forbidden.Has(ParallelNamespaces); keepsLanes != isRed {
+			t.Errorf("red: %v; keeps its lanes: %v", isRed, keepsLanes)
+		}
+		if found := s.knownFindings(); len(found) != 1 || found[0].isConfirmed {
+			t.Errorf("red: %v; want one unconfirmed finding, got %+v", isRed, found)
+		}
+	}
+}
