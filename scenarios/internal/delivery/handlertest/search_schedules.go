@@ -99,6 +99,7 @@ func (s *suite) Search(ctx context.Context, judged func(*playscenes.Outcome) err
 		Starts:     len(races),
 		Later:      later,
 		AtOnce:     atOnce,
+		LookAhead:  2 * (atOnce - 1),
 		InRealTime: !m.isAlone(),
 		Insists:    s.workers.fetch,
 		Slow:       player.traits.isSlow,

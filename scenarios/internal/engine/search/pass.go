@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/effectonce/effectonce/scenarios/internal/plan"
@@ -60,8 +61,10 @@ func (p *pass) run(ctx context.Context) (failed error) {
 		p.starts[start] = explored{hasAllOrders: true, hasAllFaults: true}
 		p.push(branch{start: start})
 	}
+	lanes := make(chan struct{}, max(p.AtOnce, 1))
+	var hasFailed atomic.Bool
 	for running := []playing{}; ; running = running[1:] {
-		for len(running) < max(p.AtOnce, 1) && failed == nil {
+		for len(running) < cap(lanes)+p.LookAhead && !hasFailed.Load() {
 			if len(p.open) == 0 || !p.mayGoOn(ctx) {
 				break
 			}
@@ -73,7 +76,13 @@ func (p *pass) run(ctx context.Context) (failed error) {
 			}
 			s := playing{newSchedule(b, p.bound), make(chan error, 1)}
 			running = append(running, s)
-			go func() { s.ended <- p.Play(ctx, s.Schedule) }()
+			lanes <- struct{}{}
+			go func() {
+				err := p.Play(ctx, s.Schedule)
+				hasFailed.CompareAndSwap(false, err != nil)
+				<-lanes
+				s.ended <- err
+			}()
 		}
 		if len(running) == 0 {
 			if p.dropped > p.played {
@@ -81,10 +90,7 @@ func (p *pass) run(ctx context.Context) (failed error) {
 			}
 			return failed
 		}
-		err := <-running[0].ended
-		if failed == nil {
-			failed = err
-		}
+		failed = cmp.Or(failed, <-running[0].ended)
 		p.note(running[0].Schedule)
 	}
 }

@@ -24,6 +24,8 @@ type Search struct {
 	// outcome. If it returns an error, the search ends; [ErrFound] is for a violation.
 	Play   func(context.Context, *Schedule) error
 	AtOnce int // schedules; above 1 only if they share no data
+	// LookAhead is how many further schedules may begin in the lanes that become free while the oldest one waits.
+	LookAhead int
 	// InRealTime says that schedules wait for their leases. The caller then allows less time.
 	InRealTime bool
 	// Insists begins a start state again if a schedule keeps straying. Something rare, such as a sweeper or a pause, may have
