@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -102,8 +103,7 @@ func (p *Profile) MeasureLease(ctx context.Context) error {
 	p.lease = job.lease()
 	p.firstWithLease = job.stop
 	p.rig.Measured("lease of a job: at most " + observe.Short(p.lease))
-	p.askForShorterLease()
-	return p.learnTakeover(ctx, job.stop)
+	return errors.Join(p.askForShorterLease(ctx), p.learnTakeover(ctx, job.stop))
 }
 
 // findLease crashes a job at one stop after another, until it is not done without ageing. If each is, the result is the first one

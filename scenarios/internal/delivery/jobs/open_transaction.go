@@ -32,18 +32,22 @@ func (p *Profile) awaitsLease() bool {
 }
 
 // askForShorterLease asks before the first scene whose transaction could notice the aged data.
-func (p *Profile) askForShorterLease() {
+func (p *Profile) askForShorterLease(ctx context.Context) error {
 	if p.lease <= longestAwaitedLease || p.agesOnlyKeys() {
-		return
+		return nil
 	}
+	indirect, err := p.rig.First.Data.ViewsAndRoutines(ctx)
 	for _, s := range p.stops[p.firstWithLease-1 : p.stopsPerJob] {
-		hasTable := func(c ageing.Column) bool { return statement.Mentions(s.kind, c.Table) }
-		if s.inTransaction && !onlyInserts(s.kind) && slices.ContainsFunc(p.rig.First.Data.Times(), hasTable) {
+		hasName := func(name string) bool { return statement.Mentions(s.kind, name) }
+		hasTable := func(c ageing.Column) bool { return hasName(c.Table) }
+		meetsTimes := !onlyInserts(s.kind) && slices.ContainsFunc(p.rig.First.Data.Times(), hasTable)
+		if s.inTransaction && (meetsTimes || slices.ContainsFunc(indirect, hasName)) {
 			p.rig.Undecided(note.LongLease, fmt.Sprintf("a stalled job has to outlast its lease of up to %s in real time, "+
-				"because %q in its transaction meets rows with times. Give your jobs a lease of at most 1m in the test", observe.Short(p.lease), s.name))
-			return
+				"because %q in its transaction may meet rows with times. Give your jobs a lease of at most 1m in the test", observe.Short(p.lease), s.name))
+			break
 		}
 	}
+	return err
 }
 
 // onlyInserts is true for the mark of an inbox, for example.

@@ -158,6 +158,23 @@ func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (
 // Times returns the columns of tables in which [Data.Survey] found a time.
 func (d *Data) Times() []ageing.Column { return d.times }
 
+// ViewsAndRoutines returns the names by which a statement can reach a table without naming it. Extensions in C are left out.
+func (d *Data) ViewsAndRoutines(ctx context.Context) (names []string, err error) {
+	const query = `SELECT table_name FROM information_schema.views WHERE table_schema NOT IN %[1]s UNION
+		SELECT routine_name FROM information_schema.routines WHERE routine_schema NOT IN %[1]s AND coalesce(external_language, '') <> 'C'`
+	for _, server := range d.harness.Data {
+		if server.Quote == nil || server.IsFile {
+			continue
+		}
+		found, err := server.Query(ctx, d.namespace, fmt.Sprintf(query, "('pg_catalog', 'information_schema', 'mysql', 'sys')"), "")
+		if err != nil {
+			return nil, fmt.Errorf("scenarios: %s: list the views and routines: %w", d.harness.Name, err)
+		}
+		names = append(names, slices.Concat(found.Values...)...)
+	}
+	return names, nil
+}
+
 // isAlike allows for a column that keeps less of a time than the message has.
 func isAlike(stored time.Time) func(sent time.Time) bool {
 	return func(sent time.Time) bool {
