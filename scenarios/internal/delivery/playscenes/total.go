@@ -71,6 +71,9 @@ func (s *Series) Add(o *Outcome) {
 	if isNewRandomPlan && !o.Doubtful {
 		s.report.RandomPlans[string(plan.Concurrent)]++
 	}
+	if o.isFaithful && o.Scene.Random && o.passed() { // no report lists it, so a run that goes on would wait for it again
+		s.passedEarly = append(s.passedEarly, o.Scene.Title)
+	}
 	s.plans[o.Report.Plan] = true
 	s.report.Counts.Plans += o.Report.Counts.Plans
 	s.report.Counts.Distinct = len(s.plans)

@@ -80,3 +80,52 @@ func TestDisturbedRunCountsOnlyForFurtherRows(t *testing.T) {
 		t.Error("want a rerun for the first finding, and none for a further one")
 	}
 }
+
+// pausing has two scenes with a long pause, which no report lists. The second one fails.
+type pausing struct {
+	Player
+	waits map[string]int // by title
+}
+
+func (*pausing) Scenes() [][]Scene {
+	scenes := []Scene{ForHandler("right", "w1 deliver k1"), ForHandler("wrong", "w1 deliver k1; w2 deliver k1")}
+	for i := range scenes {
+		scenes[i].Random = true
+	}
+	return [][]Scene{scenes}
+}
+
+func (p *pausing) Play(ctx context.Context, scenes []Scene) (outcomes []Outcome, _ error) {
+	for _, scene := range scenes {
+		o := &Outcome{Scene: scene, IsWaiting: true}
+		if scene.OnWait == WaitsInPlace {
+			o, _ = p.PlayAlone(ctx, scene, NoShortcuts)
+		}
+		outcomes = append(outcomes, *o)
+	}
+	return outcomes, nil
+}
+
+func (p *pausing) PlayAlone(_ context.Context, scene Scene, _ Shortcuts) (*Outcome, error) {
+	p.waits[scene.Title]++
+	o := passOf(scene)
+	if scene.Title == "wrong" {
+		o = violating(model.AtMostOneEffect)
+		o.Scene = scene
+	}
+	o.MarkFaithful()
+	return &o, nil
+}
+
+func TestRunThatGoesOnAwaitsNoPassedSceneAgain(t *testing.T) {
+	player := &pausing{waits: map[string]int{}}
+	s := &Series{Player: player, Config: &config.Config{NoRandomPlans: true}}
+	s.Begin()
+	r, err := s.Run(t.Context(), func(checker.Report) {})
+	if err != nil || r.Verdict != checker.Violated {
+		t.Fatalf("the verdict is %s, %v", r.Verdict, err)
+	}
+	if player.waits["right"] != 1 {
+		t.Errorf("the scene that passes has waited %d times", player.waits["right"])
+	}
+}

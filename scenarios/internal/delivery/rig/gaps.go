@@ -134,9 +134,7 @@ func (g *Gaps) Undecided(kind note.Kind, doubt string) {
 }
 
 func (g *Gaps) doubts() []string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return slices.Clone(g.soFar.Doubts)
+	return Locked(&g.mu, func() []string { return slices.Clone(g.soFar.Doubts) })
 }
 
 func (g *Gaps) add(to *[]string, texts ...string) {
@@ -162,9 +160,7 @@ func (g *Gaps) merge(name string, f fault) {
 
 // ReachOf returns how far a fault has come in all plans.
 func (g *Gaps) ReachOf(name string) Reach {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.faults[name].reach
+	return Locked(&g.mu, func() Reach { return g.faults[name].reach })
 }
 
 // ListMissedFaults lists each fault that was planned and never happened. usually is the reason if [Gaps.CannotTry] gave none.
