@@ -54,8 +54,8 @@ func (c *confirmation) run(ctx context.Context) (*Outcome, error) {
 	for {
 		step := next(e)
 		s.examined |= step.cause &^ Aged // plans may still age the data while no worker is at work
-		if s.isGoingOn && e.isProved && step.doubt != "" { // wrong code often fails by chance, so that is no reason to slow down
-			step.forbidden &^= SpeedOnly
+		if s.isGoingOn && e.isProved && step.doubt != "" {
+			step.forbidden &^= SpeedOnly // wrong code often fails by chance, so that is no reason to slow down
 		}
 		if step.forbidden != NoShortcuts {
 			s.forbid(c.first, step.forbidden)
