@@ -29,7 +29,7 @@ func TestEndOfTestAwaitsKilledCodeOnlyDuringItsGrace(t *testing.T) {
 			NewSupervisor[*Program](run).Go(t.Context(), &Program{Instance: i}, deliverylog.Event{What: deliverylog.LoopStarted}, instance.Script{}, hang)
 			run.Mu.Unlock()
 			i.Kill()
-			time.Sleep(sinceKill) // on the clock of the bubble
+			time.Sleep(sinceKill) // uses up some of the grace; the clock of synctest makes it take no real time
 
 			began := time.Now()
 			err = r.tearDown(t.Context())

@@ -16,7 +16,7 @@ func firstWaits(starts int, play func(start int) error) *pass {
 		if s.Start == 0 {
 			wait = time.Minute
 		}
-		time.Sleep(wait) // on the clock of the bubble
+		time.Sleep(wait) // stands for a back-off; the clock of synctest makes it take no real time
 		return play(s.Start)
 	}}
 	return &pass{Search: s, until: time.Now().Add(time.Hour), starts: make([]explored, starts)}
