@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -104,18 +105,10 @@ const (
 // WithDefaults returns the contract with its zero fields replaced by their defaults, and with the facts that follow from
 // others.
 func (c Contract) WithDefaults() Contract {
-	if c.Precision == 0 {
-		c.Precision = DefaultPrecision
-	}
-	if c.MinLease == 0 {
-		c.MinLease = c.Precision
-	}
-	if c.Window == 0 {
-		c.Window = DefaultWindow
-	}
-	if c.Redelivery == 0 {
-		c.Redelivery = DefaultRedelivery
-	}
+	c.Precision = cmp.Or(c.Precision, DefaultPrecision)
+	c.MinLease = cmp.Or(c.MinLease, c.Precision)
+	c.Window = cmp.Or(c.Window, DefaultWindow)
+	c.Redelivery = cmp.Or(c.Redelivery, DefaultRedelivery)
 	if c.NoRecord {
 		c.NoAttempts, c.NoTimes = true, true
 	}

@@ -19,7 +19,7 @@ func Deliveries(l *deliverylog.Log) checker.Report {
 // ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries
 // took longer than their leases, and they took up to this delay longer than the plan asked for.
 func ExcusedByDelay(l *deliverylog.Log, delay time.Duration) bool {
-	return deliveries.ExcusedByDelay(l, delay)
+	return messagelog.ExcusedByDelay(l, delay)
 }
 
 // KnownRisk looks for a risk with which a violated delivery log passes, and returns the finding that offers it. The risk is empty if

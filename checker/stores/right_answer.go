@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
 )
@@ -18,9 +19,7 @@ func rightAnswer(h *history.History, rules *spec.Rules, found *violation) string
 		if printed == h.PrintAnswer(&given) {
 			return ""
 		}
-		if right == "" {
-			right = printed
-		}
+		right = cmp.Or(right, printed)
 	}
 	return right
 }

@@ -234,9 +234,3 @@ func wrongDelivery(m *messagelog.Message, lease time.Duration) (last int) {
 	}
 	return last
 }
-
-// ExcusedByDelay reports whether a repeated effect was excused only because the machine or the handler was slow: its deliveries
-// took longer than their leases, and they took up to this delay longer than the plan asked for.
-func ExcusedByDelay(l *deliverylog.Log, delay time.Duration) bool {
-	return messagelog.ExcusedByDelay(l, delay)
-}

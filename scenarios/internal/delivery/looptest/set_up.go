@@ -215,9 +215,7 @@ func (x *execution) joinProblem() (first string) {
 		if problem == "" {
 			return ""
 		}
-		if first == "" {
-			first = problem
-		}
+		first = cmp.Or(first, problem)
 	}
 	return first
 }

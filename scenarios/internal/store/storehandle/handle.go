@@ -2,6 +2,7 @@ package storehandle
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -143,9 +144,7 @@ func (h *handle) withHeldClaim(consumer, id string, r model.Record, do func(clai
 
 func (h *handle) Begin(ctx context.Context, consumer, id string, now time.Time, lease time.Duration) (model.Record, bool, error) {
 	c := h.newCall(ctx, consumer, id, now)
-	if c.Lease == 0 {
-		c.Lease = lease
-	}
+	c.Lease = cmp.Or(c.Lease, lease)
 	claim, r, granted, err := h.claim(ctx, c)
 	if granted && h.functions.Kind == storefuncs.KindByClaim {
 		key := model.Key{Consumer: consumer, ID: id}
@@ -217,9 +216,7 @@ func (h *handle) Release(ctx context.Context, consumer, id string, r model.Recor
 
 func (h *handle) Extend(ctx context.Context, consumer, id string, r model.Record, now time.Time, lease time.Duration) (model.Record, error) {
 	c := h.newCall(ctx, consumer, id, now)
-	if c.Lease == 0 {
-		c.Lease = lease
-	}
+	c.Lease = cmp.Or(c.Lease, lease)
 	return model.Record{}, h.withHeldClaim(consumer, id, r, func(claim any) error { return h.functions.Extend(ctx, c, claim) })
 }
 
