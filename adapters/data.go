@@ -35,6 +35,9 @@ type Data struct {
 	// Table returns the rows of a table that Checksums names, and none for another name. On a server without tables, the
 	// empty name returns the stored texts in which Age moves no time.
 	Table func(ctx context.Context, namespace, name string) (Rows, error)
+	// ListIndirect is a Query for the ways in which a statement can reach a table without naming it, such as a view or a trigger. Each
+	// row has the name that such a statement mentions, and its verb. The verb is empty if any will do.
+	ListIndirect string
 	// Quote writes one part of such a name for a Query.
 	Quote func(identifier string) string
 	// SetTimeZone gives new sessions a zone such as "+09:00", as the server's default would. The empty offset undoes that. It

@@ -31,6 +31,12 @@ WHERE table_schema = %[1]s AND coalesce(generation_expression, '') = '' AND tabl
 	(SELECT table_name FROM information_schema.tables WHERE table_schema = %[1]s AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED'))
 ORDER BY CAST(table_name AS BINARY), ordinal_position`
 
+const listIndirect = `
+SELECT table_name, '' FROM information_schema.views WHERE table_schema NOT IN ('mysql', 'sys')
+UNION SELECT routine_name, '' FROM information_schema.routines WHERE routine_schema NOT IN ('mysql', 'sys')
+UNION SELECT event_object_table, event_manipulation FROM information_schema.triggers WHERE trigger_schema <> 'sys'
+UNION SELECT referenced_table_name, 'DELETE' FROM information_schema.referential_constraints WHERE delete_rule IN ('CASCADE', 'SET NULL')`
+
 func literal(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }
 
 func (d *databases) readTables(ctx context.Context, db *database) (tables []table, err error) {

@@ -109,7 +109,7 @@ func newDatabase[DB *sql.DB | string | scenarios.Address](t testing.TB, schema s
 	t.Cleanup(func() { _ = d.admin.Close() })
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
-		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Write: d.write, Respell: sqlscript.MySQL.Respell, Checksums: d.checksums, Table: d.table, Quote: quote, SetTimeZone: zoneSetter[DB](d)}},
+		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Query: d.query, Write: d.write, Respell: sqlscript.MySQL.Respell, Checksums: d.checksums, Table: d.table, ListIndirect: listIndirect, Quote: quote, SetTimeZone: zoneSetter[DB](d)}},
 		Server: d.keepSettings(s.Faults(d.disconnect)),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])

@@ -64,6 +64,18 @@ func readTables(ctx context.Context, pool *pgxpool.Pool) ([]table, error) {
 	return tables, err
 }
 
+// listIndirect has routines outside C, then the relations with a rule, a policy, or a check or default that calls such a routine,
+// then triggers and cascades. A view has a rule.
+const listIndirect = `
+WITH routines AS (SELECT p.oid, proname FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+	WHERE p.oid >= 16384 AND lanname <> 'c' AND pronamespace::regnamespace::text <> 'effectonce')
+SELECT proname::text, '' FROM routines
+UNION SELECT relname, '' FROM pg_class WHERE oid >= 16384 AND (relhasrules OR relrowsecurity OR oid IN (
+	SELECT owner.refobjid FROM pg_depend owner JOIN pg_depend call USING (classid, objid) JOIN routines ON routines.oid = call.refobjid
+	WHERE classid <> 'pg_trigger'::regclass))
+UNION SELECT event_object_table, event_manipulation FROM information_schema.triggers WHERE trigger_name <> 'effectonce_undo'
+UNION SELECT confrelid::regclass::text, 'DELETE' FROM pg_constraint WHERE confdeltype IN ('c', 'n', 'd')`
+
 // sumOfTables changes if a table or a column is added. Objects below that oid belong to the server.
 const sumOfTables = `SELECT coalesce(sum(oid::bigint * relnatts), 0)::bigint FROM pg_class
 	WHERE oid >= 16384 AND relkind = 'r' AND relpersistence <> 't'`

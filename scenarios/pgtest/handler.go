@@ -133,7 +133,7 @@ func newDatabase[DB *sql.DB | *pgxpool.Pool | string | scenarios.Address](t test
 	notice := newLibpqNotice(t)
 	return scenarios.Database[DB]{
 		Upstreams: []string{s.Addr}, Prepare: interference.On(s.Version, s.Prepare(d.create)), Drop: s.Drop(d.drop), Effects: d.effects, EffectStatement: effectStatement,
-		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Reusable: d.reusable, Query: d.query, Write: d.write, Checksums: d.checksums, Table: d.table, Quote: quote, SetTimeZone: d.setTimeZone}},
+		Data:   []adapters.Data{{Blockers: d.blockers, Age: d.age, Save: d.save, Reusable: d.reusable, Query: d.query, Write: d.write, Checksums: d.checksums, Table: d.table, ListIndirect: listIndirect, Quote: quote, SetTimeZone: d.setTimeZone}},
 		Server: s.Faults(d.disconnect),
 		Connect: func(alive context.Context, namespace string, addrs []string) (db DB, err error) {
 			config, err := d.configOf(namespace, addrs[0])

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/effectonce/effectonce/scenarios/internal/database/ageing"
 	"github.com/effectonce/effectonce/scenarios/internal/delivery/observe"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/note"
 	"github.com/effectonce/effectonce/scenarios/internal/engine/statement"
@@ -15,7 +14,7 @@ import (
 
 // A transaction can tell aged data from time that has passed: its now() stands still, and so does its snapshot. So a job with an
 // open transaction outlasts its lease in real time. If the lease is too long for that, the kit ages the data all the same, and
-// asks for a shorter lease if the transaction reads or changes a table with times.
+// asks for a shorter lease if the transaction may read or change a table with times.
 
 // longestAwaitedLease is what the kit measures for a lease of one minute.
 const longestAwaitedLease = 2 * commonLease
@@ -36,23 +35,17 @@ func (p *Profile) askForShorterLease(ctx context.Context) error {
 	if p.lease <= longestAwaitedLease || p.agesOnlyKeys() {
 		return nil
 	}
-	indirect, err := p.rig.First.Data.ViewsAndRoutines(ctx)
+	ways, err := p.rig.First.Data.WaysToTimes(ctx)
 	for _, s := range p.stops[p.firstWithLease-1 : p.stopsPerJob] {
-		hasName := func(name string) bool { return statement.Mentions(s.kind, name) }
-		hasTable := func(c ageing.Column) bool { return hasName(c.Table) }
-		meetsTimes := !onlyInserts(s.kind) && slices.ContainsFunc(p.rig.First.Data.Times(), hasTable)
-		if s.inTransaction && (meetsTimes || slices.ContainsFunc(indirect, hasName)) {
+		mentions := func(name string) bool { return statement.Mentions(s.kind, name) }
+		takesWay := func(way []string) bool { return mentions(way[0]) && (way[1] == "" || mentions(way[1])) }
+		if s.inTransaction && slices.ContainsFunc(ways, takesWay) {
 			p.rig.Undecided(note.LongLease, fmt.Sprintf("a stalled job has to outlast its lease of up to %s in real time, "+
 				"because %q in its transaction may meet rows with times. Give your jobs a lease of at most 1m in the test", observe.Short(p.lease), s.name))
 			break
 		}
 	}
 	return err
-}
-
-// onlyInserts is true for the mark of an inbox, for example.
-func onlyInserts(text string) bool {
-	return !slices.ContainsFunc([]string{"select", "update", "delete"}, func(verb string) bool { return statement.Mentions(text, verb) })
 }
 
 // agesOnlyKeys reports whether the queue's times are on another server than the tables, where no transaction can notice them.

@@ -158,21 +158,23 @@ func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (
 // Times returns the columns of tables in which [Data.Survey] found a time.
 func (d *Data) Times() []ageing.Column { return d.times }
 
-// ViewsAndRoutines returns the names by which a statement can reach a table without naming it. Extensions in C are left out.
-func (d *Data) ViewsAndRoutines(ctx context.Context) (names []string, err error) {
-	const query = `SELECT table_name FROM information_schema.views WHERE table_schema NOT IN %[1]s UNION
-		SELECT routine_name FROM information_schema.routines WHERE routine_schema NOT IN %[1]s AND coalesce(external_language, '') <> 'C'`
+// WaysToTimes returns the names and verbs with which a statement may read or lock a row with a time, as [adapters.Data.ListIndirect]
+// does. A plain INSERT is no such way. SQLite lists no indirect ones, because it admits one writer at a time.
+func (d *Data) WaysToTimes(ctx context.Context) (ways [][]string, err error) {
+	for _, c := range d.times {
+		ways = append(ways, []string{c.Table, "SELECT"}, []string{c.Table, "UPDATE"}, []string{c.Table, "DELETE"})
+	}
 	for _, server := range d.harness.Data {
-		if server.Quote == nil || server.IsFile {
+		if server.ListIndirect == "" {
 			continue
 		}
-		found, err := server.Query(ctx, d.namespace, fmt.Sprintf(query, "('pg_catalog', 'information_schema', 'mysql', 'sys')"), "")
+		found, err := server.Query(ctx, d.namespace, server.ListIndirect, "")
 		if err != nil {
-			return nil, fmt.Errorf("scenarios: %s: list the views and routines: %w", d.harness.Name, err)
+			return nil, fmt.Errorf("scenarios: %s: list the views, routines and triggers: %w", d.harness.Name, err)
 		}
-		names = append(names, slices.Concat(found.Values...)...)
+		ways = append(ways, found.Values...)
 	}
-	return names, nil
+	return ways, nil
 }
 
 // isAlike allows for a column that keeps less of a time than the message has.

@@ -28,7 +28,7 @@ func IsApplyTx(text string) bool {
 }
 
 func words(text string) []string {
-	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()\"`", r) })
+	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n.,;()=<>|\"`", r) })
 }
 
 // Sources returns the tables that a query reads, in lower case. It returns nil if it may miss one.

@@ -10,6 +10,7 @@ func TestMentionsMatchesWholeNames(t *testing.T) {
 		"SELECT count(*) FROM orders;":  true,
 		`SELECT * FROM "shop"."Orders"`: true,
 		"INSERT INTO `orders`(id)":      true,
+		"SELECT 1 WHERE 1=orders()":     true,
 		"SELECT * FROM old_orders":      false,
 		"SELECT * FROM shop.users":      false,
 	} {
