@@ -229,8 +229,9 @@ func eachKindOnce(stops []stop) (first []stop) {
 	return first
 }
 
-// takeoverSteps crash a job that has its lease, deliver the message again, and end the lease. That delivery ends with moreWords.
+// takeoverSteps crash a job that has its lease, and end the lease. In between, another message carries the fault in moreWords, because
+// the job of a duplicate could do the work, and leave none for the takeover.
 func (p *Profile) takeoverSteps(moreWords string) string {
 	crash := p.test.Story(faultAt(plan.Crash, p.crashStop))
-	return fmt.Sprintf("%s; w2 deliver k1%s; clock by=%v; w1 continue", crash, moreWords, p.lease)
+	return fmt.Sprintf("%s; w2 deliver k2%s; clock by=%v", crash, moreWords, p.lease)
 }

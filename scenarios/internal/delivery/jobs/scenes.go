@@ -109,17 +109,17 @@ func (p *Profile) sceneAtStop(i int, f plan.Fault, title, then string, shows ...
 	return scene
 }
 
-// stalledTakeovers hold the worker that takes up a crashed job at each of its stops, while the other worker may take it up, too.
+// stalledTakeovers hold the worker that takes up a crashed job at each of its stops, while a rival or a duplicate may take it up, too.
 func (p *Profile) stalledTakeovers() (scenes []playscenes.Scene) {
 	stallAt := func(i int) string { return faultAt(plan.Stall, len(p.stops)+i+1) }
 	effect := slices.IndexFunc(p.takeover, func(s stop) bool { return s.isEffect })
 	for i := 1; i < len(p.takeover); i++ {
 		stalls := stallAt(i)
 		if i < effect { // the rival stops at its effect, because its mark would stop the first worker
-			stalls += thenDuplicate + stallAt(effect)
+			stalls += "; w2 deliver k2" + stallAt(effect)
 		}
 		title := "the takeover of a crashed job stood still at " + nameOfStop(p.takeover, i)
-		scenes = append(scenes, playscenes.ForHandler(title, p.takeoverSteps(stalls)).Showing(
+		scenes = append(scenes, playscenes.ForHandler(title, p.takeoverSteps(stalls)+thenDuplicate+"; w1 continue").Showing(
 			playscenes.Any(deliverylog.TimePasses),
 			playscenes.Any(instance.Traces(plan.Stall)...),
 			playscenes.Any(deliverylog.Continues),
