@@ -2,6 +2,7 @@ package stores
 
 import (
 	"cmp"
+
 	"github.com/effectonce/effectonce/model/history"
 	"github.com/effectonce/effectonce/model/spec"
 )
