@@ -27,13 +27,21 @@ func (p *Profile) StopsPerJob() int { return p.stopsPerJob }
 // Scenes break each stop of a job beside a second worker. Those with a stall come late, because their violations take long to confirm.
 // Shutdowns come last: most code that fails there has only a wrong context, which should not hide a flaw of its design.
 func (p *Profile) Scenes() []playscenes.Scene {
-	var ofPaths []playscenes.Scene
+	var faults, stalls, withSecond, shutdowns []playscenes.Scene
 	for _, way := range p.paths() {
-		ofPaths = append(ofPaths, p.sweep(way).Scenes()...)
+		for _, s := range p.sweep(way).Scenes() {
+			switch {
+			case s.Tag == rows.Shutdowns:
+				shutdowns = append(shutdowns, s)
+			case s.Tag == rows.Stalls:
+				stalls = append(stalls, s)
+			case stallsFirst(s):
+				withSecond = append(withSecond, s)
+			default:
+				faults = append(faults, s)
+			}
+		}
 	}
-	faults, shutdowns := splitOff(ofPaths, func(s playscenes.Scene) bool { return s.Tag == rows.Shutdowns })
-	faults, stalls := splitOff(faults, func(s playscenes.Scene) bool { return s.Tag == rows.Stalls })
-	faults, withSecond := splitOff(faults, stallsFirst)
 	if p.recovery != "" {
 		return slices.Concat(p.stallsOfRecovery(), faults, shutdowns)
 	}
@@ -44,17 +52,6 @@ func (p *Profile) Scenes() []playscenes.Scene {
 // stallsFirst reports whether a job stands still before it meets its fault.
 func stallsFirst(s playscenes.Scene) bool {
 	return slices.ContainsFunc(s.Plan.Steps, func(step plan.Step) bool { return step.Fault == plan.Stall })
-}
-
-func splitOff(scenes []playscenes.Scene, matches func(playscenes.Scene) bool) (others, matching []playscenes.Scene) {
-	for _, s := range scenes {
-		if matches(s) {
-			matching = append(matching, s)
-		} else {
-			others = append(others, s)
-		}
-	}
-	return others, matching
 }
 
 // nameOfStop adds the number if an earlier stop has the same name.

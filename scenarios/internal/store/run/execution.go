@@ -132,8 +132,7 @@ func (x *Execution) AddPlanToPanic() {
 
 // explainCrash adds the plan to the error of a worker process that crashed by itself.
 func (x *Execution) explainCrash(err error) error {
-	var crash *worker.CrashError
-	if !errors.As(err, &crash) {
+	if _, hasCrashed := errors.AsType[*worker.CrashError](err); !hasCrashed {
 		return err
 	}
 	return fmt.Errorf("scenarios: %s: while this plan ran: EFFECTONCE_WORKERS=process EFFECTONCE_PLAN='%s': %w", x.Sandbox.Target.Name, x.Plan.OneLine(), err)
