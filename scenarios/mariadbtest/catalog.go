@@ -35,6 +35,7 @@ const listIndirect = `
 SELECT table_name, '' FROM information_schema.views WHERE table_schema NOT IN ('mysql', 'sys')
 UNION SELECT routine_name, '' FROM information_schema.routines WHERE routine_schema NOT IN ('mysql', 'sys')
 UNION SELECT event_object_table, event_manipulation FROM information_schema.triggers WHERE trigger_schema <> 'sys'
+UNION SELECT event_object_table, 'REPLACE' FROM information_schema.triggers WHERE trigger_schema <> 'sys' AND event_manipulation <> 'UPDATE'
 UNION SELECT referenced_table_name, 'DELETE' FROM information_schema.referential_constraints WHERE delete_rule IN ('CASCADE', 'SET NULL')`
 
 func literal(text string) string { return fmt.Sprintf("_utf8mb4 x'%x'", text) }

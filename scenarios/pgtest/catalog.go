@@ -73,7 +73,9 @@ SELECT proname::text, '' FROM routines
 UNION SELECT relname, '' FROM pg_class WHERE oid >= 16384 AND (relhasrules OR relrowsecurity OR oid IN (
 	SELECT owner.refobjid FROM pg_depend owner JOIN pg_depend call USING (classid, objid) JOIN routines ON routines.oid = call.refobjid
 	WHERE classid <> 'pg_trigger'::regclass))
-UNION SELECT event_object_table, event_manipulation FROM information_schema.triggers WHERE trigger_name <> 'effectonce_undo'
+UNION SELECT relname, verb FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid OR c.oid IN (SELECT pg_partition_ancestors(tgrelid))
+	JOIN (VALUES (4, 'INSERT'), (4, 'COPY'), (8, 'DELETE'), (16, 'UPDATE')) fires (type_bit, verb) ON tgtype & type_bit <> 0
+	WHERE NOT tgisinternal AND tgname <> 'effectonce_undo'
 UNION SELECT confrelid::regclass::text, 'DELETE' FROM pg_constraint WHERE confdeltype IN ('c', 'n', 'd')`
 
 // sumOfTables changes if a table or a column is added. Objects below that oid belong to the server.

@@ -38,7 +38,7 @@ func (p *Profile) askForShorterLease(ctx context.Context) error {
 	ways, err := p.rig.First.Data.WaysToTimes(ctx)
 	for _, s := range p.stops[p.firstWithLease-1 : p.stopsPerJob] {
 		mentions := func(name string) bool { return statement.Mentions(s.kind, name) }
-		takesWay := func(way []string) bool { return mentions(way[0]) && (way[1] == "" || mentions(way[1])) }
+		takesWay := func(way observe.Way) bool { return mentions(way.Name) && (way.Verb == "" || mentions(way.Verb)) }
 		if s.inTransaction && slices.ContainsFunc(ways, takesWay) {
 			p.rig.Undecided(note.LongLease, fmt.Sprintf("a stalled job has to outlast its lease of up to %s in real time, "+
 				"because %q in its transaction may meet rows with times. Give your jobs a lease of at most 1m in the test", observe.Short(p.lease), s.name))

@@ -158,11 +158,14 @@ func (d *Data) Survey(ctx context.Context, ms *Messages, deliver func() error) (
 // Times returns the columns of tables in which [Data.Survey] found a time.
 func (d *Data) Times() []ageing.Column { return d.times }
 
-// WaysToTimes returns the names and verbs with which a statement may read or lock a row with a time, as [adapters.Data.ListIndirect]
-// does. A plain INSERT is no such way. SQLite lists no indirect ones, because it admits one writer at a time.
-func (d *Data) WaysToTimes(ctx context.Context) (ways [][]string, err error) {
+// Way is the name that a statement mentions, and its verb. The verb is empty if any will do.
+type Way struct{ Name, Verb string }
+
+// WaysToTimes returns the ways in which a statement may read or lock a row with a time. A plain INSERT is no such way. SQLite lists
+// no indirect ones, because it admits one writer at a time.
+func (d *Data) WaysToTimes(ctx context.Context) (ways []Way, err error) {
 	for _, c := range d.times {
-		ways = append(ways, []string{c.Table, "SELECT"}, []string{c.Table, "UPDATE"}, []string{c.Table, "DELETE"})
+		ways = append(ways, Way{c.Table, "SELECT"}, Way{c.Table, "UPDATE"}, Way{c.Table, "DELETE"}, Way{c.Table, "REPLACE"})
 	}
 	for _, server := range d.harness.Data {
 		if server.ListIndirect == "" {
@@ -172,7 +175,9 @@ func (d *Data) WaysToTimes(ctx context.Context) (ways [][]string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("scenarios: %s: list the views, routines and triggers: %w", d.harness.Name, err)
 		}
-		ways = append(ways, found.Values...)
+		for _, row := range found.Values {
+			ways = append(ways, Way{Name: row[0], Verb: row[1]})
+		}
 	}
 	return ways, nil
 }
