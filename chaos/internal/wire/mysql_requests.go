@@ -121,9 +121,7 @@ func (c *mysqlConversation) readClientMessage(body []byte) (Request, error) {
 		return Request{Prepares: c.sqlOfMessage(s.sql)}, nil
 	case mysqlExecute, mariaDBBulkExecute:
 		s := c.statements[statementID(rest)]
-		if s.name == "" {
-			s.name = "?"
-		}
+		s.name = cmp.Or(s.name, "?")
 		c.followZone(s)
 		c.expect(mysqlPending{kind: resultAnswer})
 		return c.executes("execute: "+s.name, s.sql, s.isPing && c.transaction == 'I'), nil

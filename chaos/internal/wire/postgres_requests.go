@@ -155,9 +155,7 @@ func (c *postgresConversation) readClientMessage(kind byte, body []byte) error {
 	case 'E': // Execute
 		portal, _, _ := bytes.Cut(body, []byte{0})
 		s := c.portals[string(portal)]
-		if s.name == "" {
-			s.name = "?"
-		}
+		s.name = cmp.Or(s.name, "?")
 		c.executes("execute: "+s.name, s.sql, s.isPing && c.transaction == 'I')
 		c.adding = append(c.adding, kind)
 	case 'C': // Close

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -77,9 +78,7 @@ func withNewNames(line string, newNames map[string]string) string {
 		if !strings.HasPrefix(new, "fault=") {
 			return false
 		}
-		if fault == "" {
-			fault = new
-		}
+		fault = cmp.Or(fault, new)
 		return true
 	})
 	for i, word := range words {

@@ -3,6 +3,7 @@ package redisguard
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -99,9 +100,7 @@ func copyReply(to *bytes.Buffer, r *bufio.Reader) (kind byte, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if kind == 0 {
-			kind = line[0]
-		}
+		kind = cmp.Or(kind, line[0])
 		size := sizeOf(line)
 		if size < 0 {
 			continue // the line is the whole value
