@@ -21,6 +21,8 @@ const (
 	keysAtFullTimeout = 4
 	// shortTimeout is what each further key gets.
 	shortTimeout = 20 * time.Millisecond
+	// mostStates limits a record's possible states, which grow with the cube of its unanswered claims.
+	mostStates = 10_000
 )
 
 // timeBudget limits how long porcupine may work.

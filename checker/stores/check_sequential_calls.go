@@ -19,8 +19,8 @@ type sequentialCheck struct {
 	overlaps  bool // the order is one of several that explain the answers
 }
 
-// check returns the first operation of a key that the rules do not explain, or nil.
-func (s *sequentialCheck) check(rules *spec.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) *violation {
+// check returns the first operation of a key that the rules do not explain, or why it gave up.
+func (s *sequentialCheck) check(rules *spec.Rules, g *keyGroup, counts *pruneCounts, out *Judgement) (*violation, string) {
 	s.now, s.pruned, s.late = append(s.now[:0], spec.KeyState{}), s.pruned[:0], lateRedeliveries{}
 	effects := effectCounter{key: g.key}
 	for _, e := range g.events {
@@ -28,7 +28,12 @@ func (s *sequentialCheck) check(rules *spec.Rules, g *keyGroup, counts *pruneCou
 		if len(s.next) == 0 {
 			countEffects(g, out)
 			counts.addUncertain(g)
-			return &violation{key: g.key, event: e, moment: answeredAt(e), before: slices.Clone(s.now)}
+			return &violation{key: g.key, event: e, moment: answeredAt(e), before: slices.Clone(s.now)}, ""
+		}
+		if len(s.next) > mostStates {
+			countEffects(g, out)
+			counts.addUncertain(g)
+			return nil, "too many calls on key " + g.key.String() + " have an unknown outcome; mend the cause of their errors"
 		}
 		if e.Kind == model.Prune {
 			s.addPruned(rules, e)
@@ -37,7 +42,7 @@ func (s *sequentialCheck) check(rules *spec.Rules, g *keyGroup, counts *pruneCou
 	}
 	effects.end(out)
 	counts.add(s.pruned)
-	return nil
+	return nil, ""
 }
 
 // replay follows an order that the concurrent check has found, only to count what it shows.

@@ -42,7 +42,9 @@ func (j *Judge) FollowRecords(h *history.History) []RecordStep {
 			if in.Kind.Keyed() || !s.Before.Equal(s.After) {
 				all = append(all, s)
 			}
-			now = s.After
+			if now = s.After; len(now) > mostStates {
+				break
+			}
 		}
 	}
 	return all

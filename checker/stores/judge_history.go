@@ -257,9 +257,7 @@ func (j *Judge) explain(rules *spec.Rules, out *Judgement) (found *violation, li
 			undecided = outOfConnections
 			isCountUnknown = true // the rest of this key was not followed
 		}
-		if undecided != "" && limit == "" {
-			limit = undecided
-		}
+		limit = cmp.Or(limit, undecided)
 		if g.violated = f != nil; g.violated {
 			found = earlier(found, f)
 			out.addWrongAnswer(f)
@@ -298,9 +296,9 @@ func (j *Judge) explainKey(rules *spec.Rules, g *keyGroup, counts *pruneCounts, 
 		}
 		return j.checkConcurrent(rules, g, out)
 	}
-	f := j.sequential.check(rules, g, counts, out)
-	if !j.CheckTwice {
-		return f, ""
+	f, limit := j.sequential.check(rules, g, counts, out)
+	if !j.CheckTwice || limit != "" {
+		return f, limit
 	}
 	out.Counts.ConcurrentKeys++
 	all := j.budget

@@ -91,6 +91,18 @@ func TestSequentialCheckNeedsNoPorcupine(t *testing.T) {
 	}
 }
 
+// A server that stays broken, such as one with a full disk, leaves each claim of a long plan unknown.
+func TestLongSeriesOfUnknownClaimsIsUndecided(t *testing.T) {
+	h := slowSequentialHistory(300)
+	var judge stores.Judge
+	if j := judge.Judge(h); j.Verdict != checker.Undecided || !strings.Contains(j.Limit, "unknown outcome") {
+		t.Errorf("%s %q, want undecided for the unknown outcomes", j.Verdict, j.Limit)
+	}
+	if steps := judge.FollowRecords(h); len(steps) == 0 || len(steps) == len(h.Operations) {
+		t.Errorf("the record has %d steps, want only the first ones", len(steps))
+	}
+}
+
 // Porcupine may also run into its timeout while it looks for the first wrong call. Each try needs the whole time again, because
 // many calls come after that one.
 func TestPorcupineDisagreesOnlyIfItHadTime(t *testing.T) {
