@@ -55,7 +55,8 @@ func OutcomeOf(err error) Outcome {
 	if err == nil {
 		return OK
 	}
-	if errors.As(err, new(notApplied)) || errors.Is(err, ErrFenced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused) {
+	var proof notApplied
+	if errors.As(err, &proof) || errors.Is(err, ErrFenced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused) {
 		return NotApplied
 	}
 	return Unknown

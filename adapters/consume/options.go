@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -103,9 +104,7 @@ func (l *Loop) applyDefaults() error {
 	case o.Heartbeat > o.Lease/2:
 		return fmt.Errorf("Heartbeat %v is more than half the lease %v", o.Heartbeat, o.Lease)
 	}
-	if o.HoldAtMost == 0 {
-		o.HoldAtMost = DefaultHold * o.Lease
-	}
+	o.HoldAtMost = cmp.Or(o.HoldAtMost, DefaultHold*o.Lease)
 	if o.HoldAtMost < o.Lease {
 		return fmt.Errorf("HoldAtMost %v is shorter than the lease %v", o.HoldAtMost, o.Lease)
 	}

@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -313,9 +314,7 @@ func (t table) scalars() amqp.Table {
 // nameQueue fills in an empty name, as the server does: with a new one, or with that of the channel's last declaration.
 func (ch *channel) nameQueue(c *command) {
 	if c.method == queueDeclare {
-		if c.queue == "" {
-			c.queue = "amq.gen-" + rand.Text()
-		}
+		c.queue = cmp.Or(c.queue, "amq.gen-"+rand.Text())
 		ch.declared = c.queue
 		return
 	}

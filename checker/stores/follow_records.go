@@ -42,7 +42,8 @@ func (j *Judge) FollowRecords(h *history.History) []RecordStep {
 			if in.Kind.Keyed() || !s.Before.Equal(s.After) {
 				all = append(all, s)
 			}
-			if now = s.After; len(now) > mostStates {
+			now = s.After
+			if len(now) > mostStates {
 				break
 			}
 		}
