@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -197,6 +198,36 @@ func TestOtherParametersGetOtherBackend(t *testing.T) {
 }
 
 // A crashed worker of another test may dial a port that has become this proxy's.
+// Eight pools stand for the databases of one test. With a limit for each pool, their idle backends would fill the server.
+func TestPoolsShareLimitOfIdleBackends(t *testing.T) {
+	const pools, clientsOfPool, limit = 8, 8, 32
+	var last pooledServer
+	var pids []uint32
+	for range pools {
+		last = newPooledServer(t)
+		var proxies []*proxy.Proxy
+		for range clientsOfPool {
+			p, c := last.connect(t)
+			proxies = append(proxies, p)
+			pids = append(pids, c.PgConn().PID())
+		}
+		for _, p := range proxies {
+			p.Cut()
+			noError(t, p.Drain(t.Context()))
+		}
+	}
+	eventually(t, "the backends above the limit end", func() bool {
+		var alive int
+		noError(t, last.observer.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE pid = ANY($1)", pids).Scan(&alive))
+		return alive <= limit
+	})
+	ofLastPool := pids[len(pids)-clientsOfPool:]
+	_, next := last.connect(t)
+	if !slices.Contains(ofLastPool, next.PgConn().PID()) {
+		t.Error("the latest pool has not reused a backend of its own")
+	}
+}
+
 func TestStrayPostgresClientLeavesRedisAlone(t *testing.T) {
 	s, other := newPooledServer(t), sharedRedis.Need(t)
 	p := open(t, proxy.Options{Upstream: other.Addr, Pool: s.pool})

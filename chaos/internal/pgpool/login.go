@@ -99,7 +99,7 @@ func (c *Conn) dialAndSend(packet string) error {
 	if err != nil {
 		return err
 	}
-	b := &backend{process: process{server: c.server}, socket: socket}
+	b := &backend{pool: c.pool, process: process{server: c.server}, socket: socket}
 	b.parameters, b.login.user = readParameters(packet)
 	_, err = io.WriteString(socket, packet)
 	c.mu.Lock()

@@ -22,14 +22,19 @@ const (
 	closeTimeout = time.Second
 )
 
-// Pool holds the idle backends. The zero value is ready for use.
+// The pools share one limit of idle backends, because a test has a pool for each of its databases on one server.
+var (
+	idleMu sync.Mutex
+	idle   []*backend // the oldest first
+)
+
+// Pool reuses the backends of its own clients. The zero value is ready for use.
 type Pool struct {
 	// Reused is set when a backend is first offered to a second client.
 	Reused atomic.Bool
 
+	closed atomic.Bool
 	mu     sync.Mutex
-	closed bool
-	idle   []*backend        // the oldest first
 	owners map[process]*Conn // the last client of each live backend
 }
 
@@ -39,6 +44,7 @@ type process struct{ server, pid string }
 // backend is a real connection to a server.
 type backend struct {
 	process
+	pool       *Pool
 	socket     *net.TCPConn
 	parameters string // of the start-up packet, sorted
 	login      login
@@ -61,8 +67,7 @@ func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 	return nil
 }
 
-// makeRoom ends an idle backend in exchange for a new one. So the pool never needs more backends than its clients have
-// had at one time.
+// makeRoom ends an idle backend in exchange for a new one. So the pool never needs more backends than its clients have had at one time.
 func (p *Pool) makeRoom(server string) {
 	if b := p.remove(func(b *backend) bool { return b.server == server }); b != nil {
 		p.terminate(b)
@@ -70,26 +75,29 @@ func (p *Pool) makeRoom(server string) {
 }
 
 func (p *Pool) remove(fits func(*backend) bool) *backend {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	i := slices.IndexFunc(p.idle, fits)
+	idleMu.Lock()
+	defer idleMu.Unlock()
+	i := slices.IndexFunc(idle, func(b *backend) bool { return b.pool == p && fits(b) })
 	if i < 0 {
 		return nil
 	}
-	b := p.idle[i]
-	p.idle = slices.Delete(p.idle, i, i+1)
+	b := idle[i]
+	idle = slices.Delete(idle, i, i+1)
 	return b
 }
 
+// put ends the oldest idle backend at the limit, so that a pool without clients does not keep the room of the others.
 func (p *Pool) put(b *backend) {
-	p.mu.Lock()
-	keep := !p.closed && len(p.idle) < maxIdle
-	if keep {
-		p.idle = append(p.idle, b)
-	}
-	p.mu.Unlock()
-	if !keep {
+	idleMu.Lock()
+	defer idleMu.Unlock()
+	if p.closed.Load() {
 		p.discard(b)
+		return
+	}
+	idle = append(idle, b)
+	if len(idle) > maxIdle {
+		idle[0].pool.discard(idle[0])
+		idle = idle[1:]
 	}
 }
 
@@ -111,13 +119,10 @@ func (p *Pool) terminate(b *backend) {
 
 // Close ends the idle backends. The others end with their clients.
 func (p *Pool) Close() {
-	p.mu.Lock()
-	idle := p.idle
-	p.idle = nil
-	p.closed = true
-	p.mu.Unlock()
+	p.closed.Store(true)
 	var wg sync.WaitGroup
-	for _, b := range idle {
+	all := func(*backend) bool { return true }
+	for b := p.remove(all); b != nil; b = p.remove(all) {
 		wg.Go(func() { p.terminate(b) })
 	}
 	wg.Wait()
