@@ -100,10 +100,7 @@ func (r *result) violations() (all []*row) {
 }
 
 func sentence(r *checker.Reason) string {
-	if r.Sentence != "" {
-		return r.Sentence
-	}
-	return r.Statement
+	return cmp.Or(r.Sentence, r.Statement)
 }
 
 // plainName names the test, or else the store.

@@ -1,6 +1,7 @@
 package tablegrowth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,9 +53,7 @@ func OrdersContract() model.Contract {
 // NewOrders returns a store on a pool, which the caller closes, and on a table in the schema. An empty table name means
 // "orders". It sends nothing.
 func NewOrders(pool *pgxpool.Pool, schema, table string) (*Orders, error) {
-	if table == "" {
-		table = "orders"
-	}
+	table = cmp.Or(table, "orders")
 	if err := (postgres.Options{Schema: schema, Table: table}).Validate(); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package tell
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,9 +12,7 @@ import (
 type numbering map[int]int
 
 func (n numbering) of(id int) int {
-	if n[id] == 0 {
-		n[id] = len(n) + 1
-	}
+	n[id] = cmp.Or(n[id], len(n)+1)
 	return n[id]
 }
 
