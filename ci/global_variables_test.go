@@ -34,6 +34,7 @@ func allowedVariables() map[string]string {
 		"adapters/testrun.ownRuns":                          "the run folders of all tests of a process",
 		"adapters/backend/internal/server.shownWarnings":    "all tests of a process share its terminal",
 		"adapters/backend.ErrAbsent":                        "the public name of an error value of another package",
+		"chaos/internal/pgpool.idle":                        "all tests of a process share the connections of its servers",
 		"chaos/proxy.readBuffers":                           "spare memory, because a test of crashes opens thousands of connections",
 		"scenarios/internal/engine/instance.watched":        "the connections of all clients that the kit has opened, which the proxy knows only by their ports",
 		"chaos/shortage.latest":                             "all tests of a process share the machine",

@@ -18,8 +18,7 @@ import (
 //   - The next client with the same start-up parameters gets the backend, if it still answers.
 //   - If the server asked for a password, the proxy asks for it too, in clear text on its loopback port, and verifies it
 //     against the backend's real login. The server judges every other password itself.
-//   - Each client has a cancel key of its own. A backend that got a CancelRequest, a COPY, a Flush or a part of a batch
-//     ends with its client.
+//   - Each client has a cancel key of its own. A backend that got a CancelRequest, a COPY, a Flush or a part of a batch ends with its client.
 //
 // A reused backend differs from a new one: it ignores changes to the role's password and default settings, and a custom
 // setting that an earlier client made is empty instead of unknown. A client with require_auth cannot log in to it. The
@@ -32,8 +31,7 @@ type SessionPool struct {
 // NewSessionPool returns a pool for [Options.Pool]. Close it.
 func NewSessionPool() *SessionPool { return &SessionPool{} }
 
-// Close returns when the idle backends have exited, so that their database can be dropped. The others end with their
-// clients.
+// Close returns when the idle backends have exited, so that their database can be dropped. The others end with their clients.
 func (s *SessionPool) Close() { s.backends.Close() }
 
 // Reused reports whether a backend was offered to a second client. Until then the pool has changed nothing.

@@ -176,7 +176,7 @@ func (c *Conn) Close() error {
 	if c.unclean {
 		c.pool.discard(c.backend)
 	} else {
-		c.pool.put(c.backend)
+		idle.put(c.backend)
 	}
 	c.backend = nil
 	return nil

@@ -57,7 +57,7 @@ func (c *Conn) checkPassword(offered *backend) (reply []byte, err error) {
 			return c.reuse(offered), nil
 		}
 	}
-	c.pool.put(offered)
+	idle.put(offered)
 	if err != nil {
 		return nil, err
 	}

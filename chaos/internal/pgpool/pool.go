@@ -23,10 +23,12 @@ const (
 )
 
 // The pools share one limit of idle backends, because a test has a pool for each of its databases on one server.
-var (
-	idleMu sync.Mutex
-	idle   []*backend // the oldest first
-)
+var idle idleList
+
+type idleList struct {
+	mu       sync.Mutex
+	backends []*backend // the oldest first
+}
 
 // Pool reuses the backends of its own clients. The zero value is ready for use.
 type Pool struct {
@@ -54,7 +56,7 @@ type backend struct {
 // take returns an idle backend that still answers, or nil.
 func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 	for ctx.Err() == nil {
-		b := p.remove(func(b *backend) bool { return b.server == server && b.parameters == parameters })
+		b := idle.remove(p, func(b *backend) bool { return b.server == server && b.parameters == parameters })
 		if b == nil {
 			break
 		}
@@ -69,35 +71,35 @@ func (p *Pool) take(ctx context.Context, server, parameters string) *backend {
 
 // makeRoom ends an idle backend in exchange for a new one. So the pool never needs more backends than its clients have had at one time.
 func (p *Pool) makeRoom(server string) {
-	if b := p.remove(func(b *backend) bool { return b.server == server }); b != nil {
+	if b := idle.remove(p, func(b *backend) bool { return b.server == server }); b != nil {
 		p.terminate(b)
 	}
 }
 
-func (p *Pool) remove(fits func(*backend) bool) *backend {
-	idleMu.Lock()
-	defer idleMu.Unlock()
-	i := slices.IndexFunc(idle, func(b *backend) bool { return b.pool == p && fits(b) })
+func (l *idleList) remove(p *Pool, fits func(*backend) bool) *backend {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.backends, func(b *backend) bool { return b.pool == p && fits(b) })
 	if i < 0 {
 		return nil
 	}
-	b := idle[i]
-	idle = slices.Delete(idle, i, i+1)
+	b := l.backends[i]
+	l.backends = slices.Delete(l.backends, i, i+1)
 	return b
 }
 
 // put ends the oldest idle backend at the limit, so that a pool without clients does not keep the room of the others.
-func (p *Pool) put(b *backend) {
-	idleMu.Lock()
-	defer idleMu.Unlock()
-	if p.closed.Load() {
-		p.discard(b)
+func (l *idleList) put(b *backend) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if b.pool.closed.Load() {
+		b.pool.discard(b)
 		return
 	}
-	idle = append(idle, b)
-	if len(idle) > maxIdle {
-		idle[0].pool.discard(idle[0])
-		idle = idle[1:]
+	l.backends = append(l.backends, b)
+	if len(l.backends) > maxIdle {
+		l.backends[0].pool.discard(l.backends[0])
+		l.backends = l.backends[1:]
 	}
 }
 
@@ -122,7 +124,7 @@ func (p *Pool) Close() {
 	p.closed.Store(true)
 	var wg sync.WaitGroup
 	all := func(*backend) bool { return true }
-	for b := p.remove(all); b != nil; b = p.remove(all) {
+	for b := idle.remove(p, all); b != nil; b = idle.remove(p, all) {
 		wg.Go(func() { p.terminate(b) })
 	}
 	wg.Wait()
