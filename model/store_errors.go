@@ -55,8 +55,8 @@ func OutcomeOf(err error) Outcome {
 	if err == nil {
 		return OK
 	}
-	var proof notApplied
-	if errors.As(err, &proof) || errors.Is(err, ErrFenced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused) {
+	isRejected := errors.Is(err, ErrFenced) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused)
+	if isRejected || errors.As(err, new(notApplied)) {
 		return NotApplied
 	}
 	return Unknown
