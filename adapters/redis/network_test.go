@@ -34,17 +34,20 @@ func newReplyLossProxy(t *testing.T, upstream string) *replyLossProxy {
 		t.Fatal(err)
 	}
 	w := &replyLossProxy{Listener: l, upstream: upstream}
+	serving, closeConnections := context.WithCancel(context.Background())
 	w.wg.Go(func() {
 		for {
 			conn, err := l.Accept()
 			if err != nil {
 				return
 			}
+			context.AfterFunc(serving, func() { conn.Close() })
 			w.wg.Go(func() { w.serve(conn) })
 		}
 	})
 	t.Cleanup(func() {
 		l.Close()
+		closeConnections() // a cluster client that reloads its slots while it is closed can leave one open
 		w.wg.Wait()
 	})
 	return w
